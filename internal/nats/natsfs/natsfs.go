@@ -53,7 +53,8 @@ func (c Cipher) encrypts() bool { return c != "" && c != CipherNone }
 
 func checkSemaphoreSize(n int) error {
 	if n < MinConcurrentIO || n > MaxConcurrentIO {
-		return fmt.Errorf("I/O semaphore size %d is out of range: max_concurrent_io must be %d to %d", n, MinConcurrentIO, MaxConcurrentIO)
+		return fmt.Errorf("I/O semaphore size %d is out of range: max_concurrent_io must be %d to %d",
+			n, MinConcurrentIO, MaxConcurrentIO)
 	}
 	return nil
 }

@@ -13,14 +13,16 @@ const cpuRuleText = "one per CPU, 4 to 16 (half the CPU count above 32)"
 
 // semaphoreRule describes the default I/O semaphore size of one minor version.
 type semaphoreRule struct {
-	// The size is 4 before patch byCoresFrom, and sizeForCores before patch fixedFrom. After that
-	// it is DefaultConcurrentIO, and max_concurrent_io exists.
-	byCoresFrom, fixedFrom int
+	// byCoresFrom is the first patch release whose size is sizeForCores. Earlier releases have a size of 4.
+	byCoresFrom int
+	// fixedFrom is the first patch release that has max_concurrent_io, with the default DefaultConcurrentIO.
+	fixedFrom int
 }
 
 const (
-	neverPatch  = 1 << 30 // a patch number that no release reaches
-	newestPatch = neverPatch - 1
+	neverPatch  = 1 << 30        // a patch number that no release reaches
+	newestPatch = neverPatch - 1 // stands for the newest release of a minor version
+	noPatch     = -1             // the version was given without a patch number
 )
 
 // semaphoreRules is keyed by minor version, and was read from the source of the releases on both
@@ -37,37 +39,47 @@ var semaphoreRules = map[int]semaphoreRule{
 // newestMinor is the newest minor version with a known rule.
 var newestMinor = slices.Max(slices.Collect(maps.Keys(semaphoreRules)))
 
-// ruleFor returns the rule of a minor version. Versions after newestMinor use its rule.
-func ruleFor(major, minor int) (rule semaphoreRule, newer, known bool) {
-	if major > 2 || major == 2 && minor > newestMinor {
-		return semaphoreRules[newestMinor], true, true
+// newerThanRules reports whether v is newer than the minor versions in semaphoreRules.
+func (v release) newerThanRules() bool {
+	if v.major == 2 {
+		return v.minor > newestMinor
 	}
-	rule, known = semaphoreRules[minor]
-	return rule, false, known && major == 2
+	return v.major > 2
 }
 
-// DefaultSemaphoreSize returns the default I/O semaphore size of a nats-server version, 2.10 or newer ("2.12",
-// "2.12.12", "v2.14.4"), with the given GOMAXPROCS. A version without a patch number means the
+// semaphoreRule returns the rule of v's minor version. Versions after newestMinor get the rule of
+// newestMinor.
+func (v release) semaphoreRule() (rule semaphoreRule, known bool) {
+	if v.newerThanRules() {
+		return semaphoreRules[newestMinor], true
+	}
+	rule, known = semaphoreRules[v.minor]
+	return rule, known && v.major == 2
+}
+
+// DefaultSemaphoreSize returns the default I/O semaphore size of a nats-server version, 2.10 or newer
+// ("2.12", "2.12.12", "v2.14.4"), with the given GOMAXPROCS. A version without a patch number means the
 // newest patch. The note, if any, explains the assumptions made.
 func DefaultSemaphoreSize(version string, cores int) (size int, note string, err error) {
 	if cores < 1 {
 		return 0, "", fmt.Errorf("invalid CPU count %d: must be at least 1", cores)
 	}
-	major, minor, patch, err := parseServerVersion(version)
+	v, err := parseRelease(version)
 	if err != nil {
 		return 0, "", err
 	}
-	rule, newer, known := ruleFor(major, minor)
+	rule, known := v.semaphoreRule()
 	switch {
 	case !known:
-		return 0, "", fmt.Errorf("nats-server version %q: the I/O semaphore size is known only for 2.10 to 2.%d (there is no 2.13); set --io-semaphore", version, newestMinor)
-	case newer:
+		return 0, "", fmt.Errorf("nats-server version %q: the I/O semaphore size is known only for 2.10 to 2.%d "+
+			"(there is no 2.13); set --io-semaphore", version, newestMinor)
+	case v.newerThanRules():
 		size, _ = rule.size(newestPatch, cores)
-		note = fmt.Sprintf("%d.%d is treated as 2.%d, the latest known version", major, minor, newestMinor)
-	case patch < 0:
-		size, note = rule.newestSize(minor, cores)
+		note = fmt.Sprintf("%d.%d is treated as 2.%d, the latest known version", v.major, v.minor, newestMinor)
+	case v.patch == noPatch:
+		size, note = rule.newestSize(v.minor, cores)
 	default:
-		size, note = rule.size(patch, cores)
+		size, note = rule.size(v.patch, cores)
 	}
 	return size, note, nil
 }
@@ -89,24 +101,41 @@ func (r semaphoreRule) newestSize(minor, cores int) (size int, note string) {
 	size, note = r.size(newestPatch, cores)
 	switch {
 	case r.fixedFrom > 0 && r.fixedFrom < neverPatch:
-		note = fmt.Sprintf("assuming the latest 2.%d patch release; before 2.%d.%d the size is %s", minor, minor, r.fixedFrom, cpuRuleText)
+		note = fmt.Sprintf("assuming the latest 2.%d patch release; before 2.%d.%d the size is %s",
+			minor, minor, r.fixedFrom, cpuRuleText)
 	case r.byCoresFrom > 0:
-		note += fmt.Sprintf("; assuming the latest 2.%d patch release; before 2.%d.%d the size is %d", minor, minor, r.byCoresFrom, MinConcurrentIO)
+		note += fmt.Sprintf("; assuming the latest 2.%d patch release; before 2.%d.%d the size is %d",
+			minor, minor, r.byCoresFrom, MinConcurrentIO)
 	}
 	return size, note
 }
 
 // sizeForCores returns the I/O semaphore size of releases without max_concurrent_io (filestore.go).
+// cpuRuleText has the rule in words.
 func sizeForCores(cores int) int {
 	if cores > 32 {
 		return cores / 2
 	}
-	return min(16, max(MinConcurrentIO, cores))
+	size := max(MinConcurrentIO, cores)
+	return min(size, 16)
 }
 
-// parseServerVersion parses a version. patch is -1 if absent. Suffixes such as "-RC.1" and "+ds"
-// are ignored.
-func parseServerVersion(version string) (major, minor, patch int, err error) {
+// release is a nats-server version number.
+type release struct {
+	major, minor int
+	patch        int // may be noPatch
+}
+
+// effectivePatch returns the patch number of v, or newestPatch if v has none.
+func (v release) effectivePatch() int {
+	if v.patch == noPatch {
+		return newestPatch
+	}
+	return v.patch
+}
+
+// parseRelease parses a version such as 2.12 or v2.12.14. Suffixes such as "-RC.1" and "+ds" are ignored.
+func parseRelease(version string) (release, error) {
 	errSyntax := fmt.Errorf("invalid nats-server version %q: use a form such as 2.12 or 2.12.14", version)
 	core := strings.TrimPrefix(strings.TrimSpace(version), "v")
 	if end := strings.IndexAny(core, "-+"); end >= 0 {
@@ -114,33 +143,33 @@ func parseServerVersion(version string) (major, minor, patch int, err error) {
 	}
 	parts := strings.Split(core, ".")
 	if len(parts) < 2 || len(parts) > 3 {
-		return 0, 0, 0, errSyntax
+		return release{}, errSyntax
 	}
-	numbers := []int{0, 0, -1}
+	numbers := []int{0, 0, noPatch}
 	for i, p := range parts {
 		n, err := strconv.ParseUint(p, 10, 16)
 		if err != nil {
-			return 0, 0, 0, errSyntax
+			return release{}, errSyntax
 		}
 		numbers[i] = int(n)
 	}
-	return numbers[0], numbers[1], numbers[2], nil
+	return release{major: numbers[0], minor: numbers[1], patch: numbers[2]}, nil
 }
 
 // ValidateVersion returns an error if version is not a nats-server version number.
 func ValidateVersion(version string) error {
-	_, _, _, err := parseServerVersion(version)
+	_, err := parseRelease(version)
 	return err
 }
 
 // atLeast reports whether version is 2.minor.patch or newer. A version without a patch number means
-// the newest patch.
+// the newest patch. An invalid version gives false.
 func atLeast(version string, minor, patch int) bool {
-	gotMajor, gotMinor, gotPatch, err := parseServerVersion(version)
-	if gotPatch < 0 {
-		gotPatch = newestPatch
+	v, err := parseRelease(version)
+	if err != nil {
+		return false
 	}
-	return err == nil && slices.Compare([]int{gotMajor, gotMinor, gotPatch}, []int{2, minor, patch}) >= 0
+	return slices.Compare([]int{v.major, v.minor, v.effectivePatch()}, []int{2, minor, patch}) >= 0
 }
 
 // BatchesFsyncs reports whether a replicated stream with sync_interval: always batches fsyncs.
@@ -165,10 +194,10 @@ func HasRaftz(version string) bool { return atLeast(version, 10, 18) }
 // HasMaxConcurrentIO reports whether version accepts max_concurrent_io. Older servers reject a
 // configuration that sets it. A version without a patch number means the newest patch.
 func HasMaxConcurrentIO(version string) bool {
-	major, minor, patch, err := parseServerVersion(version)
-	if patch < 0 {
-		patch = newestPatch
+	v, err := parseRelease(version)
+	if err != nil {
+		return false
 	}
-	rule, _, known := ruleFor(major, minor)
-	return err == nil && known && patch >= rule.fixedFrom
+	rule, known := v.semaphoreRule()
+	return known && v.effectivePatch() >= rule.fixedFrom
 }

@@ -37,7 +37,8 @@ func CheckVersion() error {
 // checkVersion returns an error unless version is TestedVersion.
 func checkVersion(version string) error {
 	if version != TestedVersion {
-		return fmt.Errorf("built with nats-server %s: storebench links to its internals and supports only %s; rebuild with that version, or see \"Upgrading nats-server\" in CONTRIBUTING.md", version, TestedVersion)
+		return fmt.Errorf("built with nats-server %s: storebench links to its internals and supports only %s; "+
+			"rebuild with that version, or see \"Upgrading nats-server\" in CONTRIBUTING.md", version, TestedVersion)
 	}
 	return nil
 }
@@ -49,13 +50,16 @@ func checkBuild(info *debug.BuildInfo) error {
 			continue
 		}
 		if m.Replace != nil {
-			return fmt.Errorf("built with %s replaced by %s: storebench links to its internals and supports only v%s; remove the replace directive", serverModule, m.Replace.Path, TestedVersion)
+			return fmt.Errorf("built with %s replaced by %s: storebench links to its internals and supports only v%s; "+
+				"remove the replace directive", serverModule, m.Replace.Path, TestedVersion)
 		}
 		if m.Version != "v"+TestedVersion {
-			return fmt.Errorf("built with %s %s: storebench links to its internals and supports only v%s; rebuild with that version", serverModule, m.Version, TestedVersion)
+			return fmt.Errorf("built with %s %s: storebench links to its internals and supports only v%s; "+
+				"rebuild with that version", serverModule, m.Version, TestedVersion)
 		}
 		if m.Sum != "" && m.Sum != testedSum {
-			return fmt.Errorf("built with a modified %s %s: checksum mismatch; rebuild with the released module", serverModule, m.Version)
+			return fmt.Errorf("built with a modified %s %s: checksum mismatch; rebuild with the released module",
+				serverModule, m.Version)
 		}
 	}
 	return nil
