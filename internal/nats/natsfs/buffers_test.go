@@ -20,7 +20,8 @@ func TestLastChecksumBuffers(t *testing.T) {
 			if err := st.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if st, err = OpenStore(dir, cfg); err != nil {
+			st, err = OpenStore(dir, cfg)
+			if err != nil {
 				t.Fatal(err)
 			}
 			for range 2 { // empty the pools

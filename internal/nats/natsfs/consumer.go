@@ -42,9 +42,12 @@ type Delivery struct {
 	Stored                 time.Time // when the stream stored the message
 }
 
+// firstDelivery is the delivery count of a message that is not redelivered.
+const firstDelivery = 1
+
 // Deliver records a delivery.
 func (c *Consumer) Deliver(d Delivery) error {
-	return c.store.UpdateDelivered(d.ConsumerSeq, d.StreamSeq, 1, d.Stored.UnixNano())
+	return c.store.UpdateDelivered(d.ConsumerSeq, d.StreamSeq, firstDelivery, d.Stored.UnixNano())
 }
 
 // Ack records the acknowledgement of a delivery.
@@ -61,14 +64,18 @@ const (
 
 // DeliveryEntry returns the Raft entry of a delivery (updateDelivered in nats-server's consumer.go).
 func DeliveryEntry(d Delivery) []byte {
-	entry := binary.AppendUvarint(sequencesEntry(updateDeliveredOp, d), 1)
+	entry := sequencesEntry(updateDeliveredOp, d)
+	entry = binary.AppendUvarint(entry, firstDelivery)
 	return binary.AppendVarint(entry, d.Stored.UnixNano())
 }
 
 // AckEntry returns the Raft entry of an acknowledgement (updateAcks in nats-server's consumer.go).
 func AckEntry(d Delivery) []byte { return sequencesEntry(updateAcksOp, d) }
 
+// sequencesEntry returns the part that both kinds of entry share: the operation and the two sequences of d.
 func sequencesEntry(op byte, d Delivery) []byte {
-	entry := append(make([]byte, 0, 32), op)
-	return binary.AppendUvarint(binary.AppendUvarint(entry, d.ConsumerSeq), d.StreamSeq)
+	entry := make([]byte, 0, 32) // with capacity for the rest of a delivery's entry
+	entry = append(entry, op)
+	entry = binary.AppendUvarint(entry, d.ConsumerSeq)
+	return binary.AppendUvarint(entry, d.StreamSeq)
 }

@@ -18,7 +18,7 @@ type layout struct {
 	queueReady, queueEntries                   uintptr
 }
 
-// fieldSpec describes one of those fields.
+// fieldSpec identifies an unexported nats-server field, and says where to store its offset.
 type fieldSpec struct {
 	owner  string // struct type in package server
 	name   string
@@ -49,19 +49,16 @@ var loadLayout = sync.OnceValues(func() (layout, error) {
 	return findLayout(store)
 })
 
-// findLayout looks up the fields. It fails if one is missing or has a different type.
+// findLayout looks up the offsets, given the type fileStore. It fails if a field is missing or has a
+// different type.
 func findLayout(store reflect.Type) (layout, error) {
-	config := reflect.TypeFor[server.FileStoreConfig]()
-	owners := map[string]reflect.Type{store.Name(): store, config.Name(): config, "Server": reflect.TypeFor[server.Server]()}
-	owners["ipQueue"] = reflect.TypeOf(server.RaftNode.ApplyQ).Out(0).Elem()
-	if last, ok := store.FieldByName("lmb"); ok && last.Type.Kind() == reflect.Pointer {
-		owners[last.Type.Elem().Name()] = last.Type.Elem()
-	}
+	owners := ownerTypes(store)
 	var l layout
 	for _, spec := range l.fields() {
 		owner := owners[spec.owner]
 		if owner == nil {
-			return layout{}, fmt.Errorf("nats-server %s has no type %s in its file store: storebench requires %s", server.VERSION, spec.owner, TestedVersion)
+			return layout{}, fmt.Errorf("nats-server %s has no type %s in its file store: storebench requires %s",
+				server.VERSION, spec.owner, TestedVersion)
 		}
 		offset, err := fieldOffset(owner, spec)
 		if err != nil {
@@ -72,11 +69,30 @@ func findLayout(store reflect.Type) (layout, error) {
 	return l, nil
 }
 
+// ownerTypes returns the struct types that contain the fields, by fieldSpec.owner. An unexported type cannot
+// be named here, so it is reached through a field or method that uses it.
+func ownerTypes(store reflect.Type) map[string]reflect.Type {
+	applyQueue := reflect.TypeOf(server.RaftNode.ApplyQ).Out(0).Elem() // the method returns an *ipQueue
+	owners := map[string]reflect.Type{
+		store.Name():      store,
+		"FileStoreConfig": reflect.TypeFor[server.FileStoreConfig](),
+		"Server":          reflect.TypeFor[server.Server](),
+		"ipQueue":         applyQueue,
+	}
+	if lastBlock, ok := store.FieldByName("lmb"); ok && lastBlock.Type.Kind() == reflect.Pointer {
+		block := lastBlock.Type.Elem() // msgBlock
+		owners[block.Name()] = block
+	}
+	return owners
+}
+
 // fieldOffset returns the byte offset of a field in owner, after checking its type.
 func fieldOffset(owner reflect.Type, spec fieldSpec) (uintptr, error) {
 	f, ok := owner.FieldByName(spec.name)
+	// A longer Index means a field of an embedded struct, whose Offset is not relative to owner.
 	if !ok || len(f.Index) != 1 {
-		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench requires %s", server.VERSION, spec.owner, spec.name, TestedVersion)
+		return 0, fmt.Errorf("nats-server %s has no field %s.%s: storebench requires %s",
+			server.VERSION, spec.owner, spec.name, TestedVersion)
 	}
 	if got := f.Type.String(); got != spec.typ {
 		return 0, fmt.Errorf("nats-server %s has field %s.%s of type %s, not %s: storebench requires %s",
@@ -91,16 +107,17 @@ func fileStorePointer(fs unsafe.Pointer) reflect.Value {
 	// An interface value is its type descriptor and, for a pointer type, the
 	// pointer itself.
 	words := (*[2]unsafe.Pointer)(unsafe.Pointer(&v))
-	words[0], words[1] = unsafe.Pointer(&fileStoreType), fs
+	words[0] = unsafe.Pointer(&fileStoreType)
+	words[1] = fs
 	return reflect.ValueOf(v)
 }
 
-// setServer attaches the store created from cfg to s.
+// setServer sets FileStoreConfig.srv, so that a store created from cfg uses the I/O semaphore and log of s.
 func (l layout) setServer(cfg *server.FileStoreConfig, s *server.Server) {
 	*(**server.Server)(unsafe.Add(unsafe.Pointer(cfg), l.configServer)) = s
 }
 
-// addEmptyRoute adds a route without connections to s.
+// addEmptyRoute adds an entry without connections to Server.routes, so that s appears to have a route.
 func (l layout) addEmptyRoute(s *server.Server) {
 	lock := (*sync.RWMutex)(unsafe.Add(unsafe.Pointer(s), l.serverLock))
 	lock.Lock()
@@ -114,12 +131,15 @@ func (l layout) addEmptyRoute(s *server.Server) {
 func (l layout) applyQueue(node server.RaftNode) (ready <-chan struct{}, pop func() []*server.CommittedEntry) {
 	queue := node.ApplyQ()
 	entries := (*[]*server.CommittedEntry)(unsafe.Add(unsafe.Pointer(queue), l.queueEntries))
-	return *(*chan struct{})(unsafe.Add(unsafe.Pointer(queue), l.queueReady)), func() (all []*server.CommittedEntry) {
+	ready = *(*chan struct{})(unsafe.Add(unsafe.Pointer(queue), l.queueReady))
+	pop = func() []*server.CommittedEntry {
 		queue.Lock()
 		defer queue.Unlock()
-		all, *entries = *entries, nil
-		return all
+		committed := *entries
+		*entries = nil
+		return committed
 	}
+	return ready, pop
 }
 
 // The accessors below take a *fileStore or *msgBlock. Callers must hold the same locks as nats-server.
@@ -142,6 +162,11 @@ func (l layout) writeErr(fs unsafe.Pointer) error {
 // lastBlock returns fileStore.lmb, the *msgBlock that is being written.
 func (l layout) lastBlock(fs unsafe.Pointer) unsafe.Pointer {
 	return *(*unsafe.Pointer)(unsafe.Add(fs, l.storeLast))
+}
+
+// incrementDirty increments fileStore.dirty, which counts the changes since index.db was written.
+func (l layout) incrementDirty(fs unsafe.Pointer) {
+	*(*int)(unsafe.Add(fs, l.storeDirty))++
 }
 
 // blockPath returns msgBlock.mfn, the path of the block's file.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,8 +13,8 @@ import (
 
 // SnapshotRules define when a Raft group takes a snapshot, which compacts its log.
 type SnapshotRules struct {
-	Entries, Bytes uint64        // applied since the last snapshot; either one triggers it
-	MinInterval    time.Duration // between two such snapshots
+	Entries, Bytes uint64        // applied since the last snapshot; reaching either triggers the next
+	MinInterval    time.Duration // between two snapshots that Entries or Bytes trigger
 	Background     bool          // the snapshot is written while further entries are applied
 }
 
@@ -25,7 +24,8 @@ var (
 	ConsumerSnapshots = SnapshotRules{Entries: 1024, Bytes: 64 << 10, MinInterval: 10 * time.Second}
 )
 
-// compactInterval is the time between the snapshots of a quiet group, plus up to a minute.
+// compactInterval is the time between the periodic snapshots of a group. Each group adds a random jitter of
+// up to a minute.
 const compactInterval = 2 * time.Minute
 
 // StateMachine is what a Raft group replicates. The group calls it from one goroutine.
@@ -40,16 +40,17 @@ type StateMachine interface {
 // but commits without waiting for a follower. It is safe for concurrent use.
 type Group struct {
 	node    server.RaftNode
-	term    uint64
+	term    uint64 // in which this server was elected
 	log     *Store
 	rules   SnapshotRules
 	machine StateMachine
 	failed  func(error)
 
-	lastSnapshot time.Time
+	lastSnapshot time.Time // of the last snapshot in the foreground; only the goroutine of run uses it
 	snapshotting atomic.Bool
 	stopping     atomic.Bool
 
+	// The counters of GroupStats.
 	appends, bytes, compacted, snapshots atomic.Int64
 }
 
@@ -63,13 +64,15 @@ type GroupStats struct {
 
 // StartSoloGroup creates a Raft group and waits until it has elected this server. failed is called,
 // on any goroutine, if the group stops because of an error. Call Stop before closing the server.
-func (s *Server) StartSoloGroup(ctx context.Context, name string, rules SnapshotRules, machine StateMachine, failed func(error)) (*Group, error) {
+func (s *Server) StartSoloGroup(
+	ctx context.Context, name string, rules SnapshotRules, machine StateMachine, failed func(error),
+) (*Group, error) {
 	log, err := s.openLog(name)
 	if err != nil {
 		return nil, err
 	}
 	log.layout.addEmptyRoute(s.ns) // a Raft node does not run until the server has a route
-	if err := serverBootstrapRaftNode(s.ns, &server.RaftConfig{Name: name, Store: log.dir}, []string{s.ns.Node()}, true); err != nil {
+	if err := s.bootstrapGroup(name, log, []string{s.ns.Node()}); err != nil {
 		return nil, errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Abandon())
 	}
 	node, err := s.startGroup(name, log, false)
@@ -85,8 +88,10 @@ func (s *Server) StartSoloGroup(ctx context.Context, name string, rules Snapshot
 	return g, nil
 }
 
-// awaitLeadership starts an election and waits for its end.
+// awaitLeadership starts an election, waits until this server has won it, and records the term.
 func (g *Group) awaitLeadership(ctx context.Context) error {
+	const pollInterval = 5 * time.Millisecond
+	// The node may have elected itself already, in which case the campaign fails harmlessly.
 	if err := g.node.CampaignImmediately(); err != nil && g.node.State() != server.Leader {
 		return err
 	}
@@ -96,7 +101,7 @@ func (g *Group) awaitLeadership(ctx context.Context) error {
 			return context.Cause(ctx)
 		case <-g.node.QuitC():
 			return g.stopReason()
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(pollInterval):
 		}
 	}
 	g.term = g.node.Term()
@@ -133,7 +138,12 @@ func (g *Group) Log() *Store { return g.log }
 
 // Stats returns the counts since the group was started.
 func (g *Group) Stats() GroupStats {
-	return GroupStats{g.appends.Load(), g.bytes.Load(), g.compacted.Load(), g.snapshots.Load()}
+	return GroupStats{
+		Appends:   g.appends.Load(),
+		Bytes:     g.bytes.Load(),
+		Compacted: g.compacted.Load(),
+		Snapshots: g.snapshots.Load(),
+	}
 }
 
 // Stop stops the group without writing a snapshot or the state of its log.
@@ -147,14 +157,14 @@ func (g *Group) Stop() {
 // run applies committed entries and takes snapshots until the node stops.
 func (g *Group) run() {
 	ready, pop := g.log.layout.applyQueue(g.node)
-	timer := time.NewTicker(compactInterval + rand.N(time.Minute))
-	defer timer.Stop()
+	periodic := time.NewTicker(compactInterval + rand.N(time.Minute))
+	defer periodic.Stop()
 	var err error
 	for err == nil {
 		select {
 		case <-g.node.QuitC():
 			err = g.stopReason()
-		case <-timer.C:
+		case <-periodic.C:
 			err = g.snapshot()
 		case <-ready:
 			err = g.apply(pop())
@@ -163,7 +173,7 @@ func (g *Group) run() {
 	g.fail(err)
 }
 
-// fail reports an error, unless it follows from Stop.
+// fail passes err to the callback g.failed, unless err is nil or Stop has been called.
 func (g *Group) fail(err error) {
 	if err != nil && !g.stopping.Load() {
 		g.failed(err)
@@ -172,7 +182,7 @@ func (g *Group) fail(err error) {
 
 // apply passes committed entries to the state machine, and takes a snapshot if one is due.
 func (g *Group) apply(committed []*server.CommittedEntry) error {
-	var entries, bytes uint64
+	var entries, bytes uint64 // applied since the last snapshot
 	for _, batch := range committed {
 		if batch == nil { // marks the end of recovery
 			continue
@@ -197,39 +207,48 @@ func (g *Group) apply(committed []*server.CommittedEntry) error {
 	return nil
 }
 
-// snapshot takes a snapshot, unless one is being written or nothing was applied since the last.
+// snapshot takes a snapshot. It does nothing if a snapshot is being written, or if no entry was applied since
+// the last snapshot.
 func (g *Group) snapshot() error {
 	if g.snapshotting.Load() {
 		return nil
 	}
-	checkpoint, err := g.node.CreateSnapshotCheckpoint(false)
+	const force = false
+	checkpoint, err := g.node.CreateSnapshotCheckpoint(force)
 	if err != nil {
-		if slices.Contains(noopErrors, err.Error()) {
+		if snapshotDeclined(err) {
 			return nil
 		}
-		return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
+		return g.snapshotError(err)
 	}
 	state, err := g.machine.Snapshot()
 	if err != nil {
 		checkpoint.Abort()
-		return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
+		return g.snapshotError(err)
 	}
 	g.snapshotting.Store(true)
-	applied := g.bytes.Load()
-	install := func() error {
-		defer g.snapshotting.Store(false)
-		if _, err := checkpoint.InstallSnapshot(state); err != nil {
-			return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
-		}
-		g.snapshots.Add(1)
-		g.compacted.Store(applied)
-		return nil
-	}
+	appliedBytes := g.bytes.Load()
 	if g.rules.Background {
-		go func() { g.fail(install()) }()
+		go func() { g.fail(g.installSnapshot(checkpoint, state, appliedBytes)) }()
 		return nil
 	}
-	err = install()
+	err = g.installSnapshot(checkpoint, state, appliedBytes)
 	g.lastSnapshot = time.Now()
 	return err
+}
+
+// installSnapshot writes state as the snapshot at checkpoint, which compacts the log, and then clears
+// g.snapshotting. appliedBytes is GroupStats.Bytes at the checkpoint.
+func (g *Group) installSnapshot(checkpoint server.RaftNodeCheckpoint, state []byte, appliedBytes int64) error {
+	defer g.snapshotting.Store(false)
+	if _, err := checkpoint.InstallSnapshot(state); err != nil {
+		return g.snapshotError(err)
+	}
+	g.snapshots.Add(1)
+	g.compacted.Store(appliedBytes)
+	return nil
+}
+
+func (g *Group) snapshotError(err error) error {
+	return fmt.Errorf("snapshot Raft group %q: %w", g.node.Group(), err)
 }

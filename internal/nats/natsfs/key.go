@@ -17,7 +17,7 @@ type Key struct {
 // NewKey returns a random key.
 func NewKey() Key {
 	var b [32]byte
-	_, _ = rand.Read(b[:])
+	_, _ = rand.Read(b[:]) // it never fails
 	return Key{secret: &b}
 }
 

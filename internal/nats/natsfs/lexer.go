@@ -2,16 +2,17 @@ package natsfs
 
 // Token is an item of nats-server's configuration lexer.
 type Token struct {
-	Type      int // the lexer's itemType
+	Type      int // one of the Item constants
 	Value     string
 	Line, Pos int
 }
 
-// Lex returns a function that yields the tokens of a nats.conf. It panics on some inputs.
+// Lex returns a function that yields the tokens of a nats.conf. nats-server's lexer panics on some
+// inputs, so the caller must recover.
 func Lex(text string) (next func() Token) {
 	lexer := confLex(text)
 	return func() Token {
-		it := confNextItem(lexer)
-		return Token{it.typ, it.val, it.line, it.pos}
+		item := confNextItem(lexer)
+		return Token{Type: item.typ, Value: item.val, Line: item.line, Pos: item.pos}
 	}
 }

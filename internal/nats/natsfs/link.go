@@ -34,7 +34,9 @@ func serverKeyGen(s *server.Server, jsKey, info string) func([]byte) ([]byte, er
 
 //nats:func newFileStoreWithCreated(fcfg FileStoreConfig, cfg StreamConfig, created time.Time, prf, oldprf keyGen) (*fileStore, error)
 //go:linkname newFileStoreWithCreated github.com/nats-io/nats-server/v2/server.newFileStoreWithCreated
-func newFileStoreWithCreated(fcfg server.FileStoreConfig, cfg server.StreamConfig, created time.Time, prf, oldprf func([]byte) ([]byte, error)) (unsafe.Pointer, error)
+func newFileStoreWithCreated(
+	fcfg server.FileStoreConfig, cfg server.StreamConfig, created time.Time, prf, oldprf func([]byte) ([]byte, error),
+) (unsafe.Pointer, error)
 
 //nats:func (fs *fileStore) syncBlocks()
 //go:linkname storeSyncBlocks github.com/nats-io/nats-server/v2/server.(*fileStore).syncBlocks
@@ -126,7 +128,9 @@ func serverBootstrapRaftNode(s *server.Server, cfg *server.RaftConfig, knownPeer
 
 //nats:func (s *Server) startRaftNode(accName string, cfg *RaftConfig, labels pprofLabels) (RaftNode, error)
 //go:linkname serverStartRaftNode github.com/nats-io/nats-server/v2/server.(*Server).startRaftNode
-func serverStartRaftNode(s *server.Server, accName string, cfg *server.RaftConfig, labels map[string]string) (server.RaftNode, error)
+func serverStartRaftNode(
+	s *server.Server, accName string, cfg *server.RaftConfig, labels map[string]string,
+) (server.RaftNode, error)
 
 //nats:func (n *raft) installSnapshot(snap *snapshot) error
 //go:linkname raftInstallSnapshot github.com/nats-io/nats-server/v2/server.(*raft).installSnapshot

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	maxLogLines = 200
-	maxLogLine  = 1 << 10 // bytes
+	maxLogLines  = 200
+	maxLineBytes = 1 << 10
 )
 
 // logBuffer is a server.Logger that keeps the latest warnings and errors. Fatalf does not exit.
@@ -18,11 +18,11 @@ type logBuffer struct {
 	fatal string // the first fatal error
 }
 
-// add appends a line, evicting the oldest if the buffer is full, and returns it.
+// add appends a line and returns that line. If the buffer is full, it drops the oldest line.
 func (l *logBuffer) add(level, text string) string {
 	line := "[" + level + "] " + text
-	if len(line) > maxLogLine {
-		line = line[:maxLogLine] + "…"
+	if len(line) > maxLineBytes {
+		line = line[:maxLineBytes] + "…"
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,8 +33,8 @@ func (l *logBuffer) add(level, text string) string {
 	return line
 }
 
-// all returns a copy of the lines, oldest first.
-func (l *logBuffer) all() []string {
+// recentLines returns a copy of the lines, oldest first.
+func (l *logBuffer) recentLines() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.lines)

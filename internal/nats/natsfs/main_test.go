@@ -35,7 +35,8 @@ func runAndKill(t *testing.T, messages uint64, env ...string) (acknowledged uint
 		t.Fatal(err)
 	}
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if acknowledged, err = strconv.ParseUint(lines.Text(), 10, 64); err != nil {
+		acknowledged, err = strconv.ParseUint(lines.Text(), 10, 64)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if acknowledged == messages {

@@ -57,7 +57,8 @@ func ServeNode(config string, slowLogThreshold time.Duration, commands io.Reader
 	}
 	ns.ConfigureLogger()
 	go ns.Start()
-	return (&node{ns}).serveCommands(commands, replies)
+	n := &node{ns: ns}
+	return n.serveCommands(commands, replies)
 }
 
 // node executes commands on a server.
@@ -71,21 +72,21 @@ func (n *node) serveCommands(commands io.Reader, replies io.Writer) error {
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
 			return fmt.Errorf("decode command: %w", err)
 		}
-		if err := out.Encode(n.do(c)); err != nil {
+		if err := out.Encode(n.executeTimed(c)); err != nil {
 			return fmt.Errorf("write reply: %w", err)
 		}
 	}
 	return nil
 }
 
-// do executes and times a command, and records any error in the reply.
-func (n *node) do(c NodeCommand) NodeReply {
+// executeTimed executes and times a command, and records any error in the reply.
+func (n *node) executeTimed(c NodeCommand) NodeReply {
 	reply := NodeReply{Begin: time.Now()}
 	err := n.execute(c)
 	reply.End = time.Now()
 	switch {
 	case err == nil:
-	case slices.Contains(noopErrors, err.Error()):
+	case snapshotDeclined(err):
 		reply.Skipped = true
 	default:
 		reply.Error = err.Error()
@@ -93,7 +94,11 @@ func (n *node) do(c NodeCommand) NodeReply {
 	return reply
 }
 
-// noopErrors are the messages of nats-server's errNoSnapAvailable, errSnapInProgress and
+// snapshotDeclined reports whether err only means that nats-server had no reason or no opportunity to take a
+// snapshot.
+func snapshotDeclined(err error) bool { return slices.Contains(noopErrors, err.Error()) }
+
+// noopErrors are the messages of nats-server's unexported errNoSnapAvailable, errSnapInProgress and
 // errCatchupsRunning.
 var noopErrors = []string{
 	"raft: no snapshot available",
@@ -108,24 +113,24 @@ func (n *node) execute(c NodeCommand) error {
 	case CommandStreamSnapshot:
 		return n.ns.JetStreamSnapshotStream(c.Account, c.Stream)
 	case CommandFullState:
-		return n.withStore(c, (*Store).ForceWriteFullState)
+		return n.writeFullState(c.Account, c.Stream)
 	}
 	return fmt.Errorf("unknown command %q", c.Op)
 }
 
-// withStore calls do with the file store of the command's stream.
-func (n *node) withStore(c NodeCommand, do func(*Store) error) error {
-	account, err := n.ns.LookupAccount(c.Account)
+// writeFullState calls ForceWriteFullState on the file store of a stream.
+func (n *node) writeFullState(accountName, streamName string) error {
+	account, err := n.ns.LookupAccount(accountName)
 	if err != nil {
 		return err
 	}
-	stream, err := accountLookupStream(account, c.Stream)
+	stream, err := accountLookupStream(account, streamName)
 	if err != nil {
 		return err
 	}
-	store, err := newStore(streamStore(stream), "", StoreConfig{Name: c.Stream})
+	store, err := newStore(streamStore(stream), "", StoreConfig{Name: streamName})
 	if err != nil {
 		return err
 	}
-	return do(store)
+	return store.ForceWriteFullState()
 }

@@ -17,7 +17,7 @@ const (
 	peersFile      = "peers.idx" // peerStateFile in its raft.go
 )
 
-// otherPeers are the other members of a group. They do not exist.
+// otherPeers are the peer IDs of the other two members of a group. No such servers exist.
 var otherPeers = []string{"storebnB", "storebnC"}
 
 // CreateGroup creates the files of a three-server Raft group as a clean shutdown leaves them: peers,
@@ -27,28 +27,42 @@ func (s *Server) CreateGroup(name string) error {
 	if err != nil {
 		return err
 	}
+	// The snapshot below covers this entry, and removes it from the log.
 	if _, err := log.StoreMsg("", nil, []byte("an entry")); err != nil {
 		return errors.Join(err, log.Close())
 	}
 	self := s.ns.Node()
-	err = errors.Join(
-		serverBootstrapRaftNode(s.ns, &server.RaftConfig{Name: name, Store: log.dir}, append([]string{self}, otherPeers...), true),
-		s.semaphore.WriteTermVote(log.dir, TermVote(1, self)))
-	if err != nil {
+	bootstrapErr := s.bootstrapGroup(name, log, append([]string{self}, otherPeers...))
+	voteErr := s.semaphore.WriteTermVote(log.dir, TermVote(1, self))
+	if err := errors.Join(bootstrapErr, voteErr); err != nil {
 		return errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Close())
 	}
-	n, err := s.startGroup(name, log, true)
+	node, err := s.startGroup(name, log, true)
 	if err != nil {
 		return err
 	}
-	defer n.WaitForStop()
-	defer n.Stop()
-	peers, err := os.ReadFile(filepath.Join(log.dir, peersFile))
+	defer func() {
+		node.Stop()
+		node.WaitForStop()
+	}()
+	return installFirstSnapshot(node, log.dir)
+}
+
+// bootstrapGroup writes the peer state of a new Raft group into the directory of its log. peers are the IDs
+// of all members.
+func (s *Server) bootstrapGroup(name string, log *Store, peers []string) error {
+	const allPeersKnown = true
+	return serverBootstrapRaftNode(s.ns, &server.RaftConfig{Name: name, Store: log.dir}, peers, allPeersKnown)
+}
+
+// installFirstSnapshot gives a node, whose files are in dir, a snapshot of its first log entry.
+func installFirstSnapshot(node server.RaftNode, dir string) error {
+	peers, err := os.ReadFile(filepath.Join(dir, peersFile))
 	if err != nil {
 		return err
 	}
 	snapshot := raftSnapshot{lastTerm: 1, lastIndex: 1, peerstate: peers, data: []byte("a state")}
-	return raftInstallSnapshot(reflect.ValueOf(n).UnsafePointer(), unsafe.Pointer(&snapshot))
+	return raftInstallSnapshot(reflect.ValueOf(node).UnsafePointer(), unsafe.Pointer(&snapshot))
 }
 
 // StartGroup starts a Raft group from its files, as a clustered server does for each group at
@@ -69,7 +83,13 @@ func (s *Server) StartGroup(name string) error {
 // openLog opens or creates a group's log.
 func (s *Server) openLog(name string) (*Store, error) {
 	dir := filepath.Join(s.opts.StoreDir, server.JetStreamStoreDir, s.ns.SystemAccount().GetName(), groupsDir, name)
-	return s.OpenStore(dir, StoreConfig{Name: name, BlockSize: groupBlockSize, Cipher: s.opts.Cipher, Key: s.key, SyncAlways: s.opts.SyncAlways})
+	return s.OpenStore(dir, StoreConfig{
+		Name:       name,
+		BlockSize:  groupBlockSize,
+		Cipher:     s.opts.Cipher,
+		Key:        s.key,
+		SyncAlways: s.opts.SyncAlways,
+	})
 }
 
 // startGroup starts a Raft node with log as its WAL. recovering is set after a restart.
@@ -79,9 +99,9 @@ func (s *Server) startGroup(name string, log *Store, recovering bool) (server.Ra
 		return nil, errors.New("nats-server's file store does not implement WAL")
 	}
 	cfg := &server.RaftConfig{Name: name, Store: log.dir, Log: wal, Track: true, Managed: true, Recovering: recovering}
-	n, err := serverStartRaftNode(s.ns, globalAccount, cfg, map[string]string{})
+	node, err := serverStartRaftNode(s.ns, globalAccount, cfg, map[string]string{})
 	if err != nil {
 		return nil, fmt.Errorf("start Raft group %q: %w", name, err)
 	}
-	return n, nil
+	return node, nil
 }

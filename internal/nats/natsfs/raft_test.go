@@ -24,7 +24,8 @@ func TestGroup(t *testing.T) {
 			t.Errorf("%s: %v, %v", file, found, err)
 		}
 	}
-	if s, err = Open(t.Context(), opts); err != nil {
+	s, err = Open(t.Context(), opts)
+	if err != nil {
 		t.Fatal(err)
 	}
 	log, err := s.openLog("C-R3F-0")

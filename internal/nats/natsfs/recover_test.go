@@ -18,7 +18,8 @@ const writerEnv = "STOREBENCH_TEST_WRITER"
 func writeUntilKilled(dir string) {
 	st, err := OpenStore(dir, killedConfig)
 	for n := 1; err == nil; n++ {
-		if _, err = st.StoreMsg("s", nil, make([]byte, 1000)); err == nil {
+		_, err = st.StoreMsg("s", nil, make([]byte, 1000))
+		if err == nil {
 			fmt.Println(n)
 		}
 		if n == 300 {
@@ -74,7 +75,8 @@ func abandonWriter(t *testing.T, dir string) (acked uint64) {
 		if _, err := st.StoreMsg("s", nil, make([]byte, 1000)); err != nil {
 			t.Fatal(err)
 		}
-		if acked++; acked == 300 {
+		acked++
+		if acked == 300 {
 			if err := st.ForceWriteFullState(); err != nil {
 				t.Fatal(err)
 			}
@@ -219,11 +221,13 @@ func TestConsumerState(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if st, err = OpenStore(dir, cfg); err != nil {
+	st, err = OpenStore(dir, cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer st.Close()
-	if c, err = st.OpenConsumer("c", true); err != nil {
+	c, err = st.OpenConsumer("c", true)
+	if err != nil {
 		t.Fatal(err)
 	}
 	state, err := c.store.State()

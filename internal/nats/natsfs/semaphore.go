@@ -18,7 +18,8 @@ type SemaphoreStats struct {
 // Sub returns the statistics since earlier. MaxWait remains the all-time maximum, or is 0 if there
 // were no waits in between.
 func (w SemaphoreStats) Sub(earlier SemaphoreStats) SemaphoreStats {
-	w.Waits, w.Wait = w.Waits-earlier.Waits, w.Wait-earlier.Wait
+	w.Waits -= earlier.Waits
+	w.Wait -= earlier.Wait
 	if w.Waits == 0 {
 		w.MaxWait = 0
 	}

@@ -53,7 +53,7 @@ type Server struct {
 	key       Key
 
 	closeOnce sync.Once
-	closed    chan struct{}
+	closed    chan struct{} // closed when the shutdown has finished
 }
 
 // Open starts a server and waits until JetStream is ready. If ctx ends first, as on a hung disk,
@@ -67,15 +67,15 @@ func Open(ctx context.Context, opts Options) (*Server, error) {
 	if err := opts.check(); err != nil {
 		return nil, err
 	}
-	s := &Server{log: &logBuffer{}, opts: opts, closed: make(chan struct{})}
-	if s.key = opts.Key; opts.Cipher.encrypts() && s.key.IsZero() {
+	s := &Server{log: &logBuffer{}, opts: opts, key: opts.Key, closed: make(chan struct{})}
+	if opts.Cipher.encrypts() && s.key.IsZero() {
 		s.key = NewKey()
 	}
 	ns, err := server.NewServer(s.natsOptions())
 	if err != nil {
 		return nil, fmt.Errorf("create nats-server: %w", err)
 	}
-	ns.SetLoggerV2(s.log, false, false, false)
+	ns.SetLoggerV2(s.log, false, false, false) // no debug, trace or system trace output
 	s.ns = ns
 	s.semaphore = &Semaphore{sem: serverSemaphore(ns)}
 	if err := s.start(ctx); err != nil {
@@ -92,7 +92,10 @@ func (o Options) check() error {
 		// nats-server would silently use the temporary directory.
 		return errors.New("open nats-server: no store directory given")
 	}
-	if err := cmp.Or(checkSemaphoreSize(o.MaxConcurrentIO), checkCipher(o.Cipher)); err != nil {
+	if err := checkSemaphoreSize(o.MaxConcurrentIO); err != nil {
+		return fmt.Errorf("open nats-server: %w", err)
+	}
+	if err := checkCipher(o.Cipher); err != nil {
 		return fmt.Errorf("open nats-server: %w", err)
 	}
 	return nil
@@ -147,7 +150,8 @@ func (s *Server) start(ctx context.Context) error {
 
 // connect opens the in-process client connection for the JetStream API.
 func (s *Server) connect() error {
-	nc, err := nats.Connect("", nats.InProcessServer(s.ns), nats.Name(serverName), nats.NoReconnect(), nats.Timeout(requestTimeout))
+	nc, err := nats.Connect("",
+		nats.InProcessServer(s.ns), nats.Name(serverName), nats.NoReconnect(), nats.Timeout(requestTimeout))
 	if err != nil {
 		return fmt.Errorf("connect to the embedded nats-server: %w", err)
 	}
@@ -161,7 +165,7 @@ func (s *Server) connect() error {
 
 // Warnings returns the last 200 warnings and errors, oldest first, each prefixed with its level,
 // such as "[WRN] ".
-func (s *Server) Warnings() []string { return s.log.all() }
+func (s *Server) Warnings() []string { return s.log.recentLines() }
 
 // Semaphore returns the server's I/O semaphore.
 func (s *Server) Semaphore() *Semaphore { return s.semaphore }
@@ -228,8 +232,8 @@ func (s *Server) Stream(cfg StreamConfig) (*Store, error) {
 
 // CreateConsumer creates a durable pull consumer through the JetStream API.
 func (s *Server) CreateConsumer(ctx context.Context, stream, name string) error {
-	_, err := s.js.CreateConsumer(ctx, stream, jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy})
-	if err != nil {
+	cfg := jetstream.ConsumerConfig{Durable: name, AckPolicy: jetstream.AckExplicitPolicy}
+	if _, err := s.js.CreateConsumer(ctx, stream, cfg); err != nil {
 		return fmt.Errorf("create consumer %q of stream %q: %w", name, stream, err)
 	}
 	return nil
@@ -244,7 +248,7 @@ func (c StreamConfig) clientConfig() jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:        c.Name,
 		Subjects:    c.Subjects,
-		MaxBytes:    cmp.Or(c.MaxBytes, -1),
+		MaxBytes:    cmp.Or(c.MaxBytes, -1), // the API writes unlimited as -1
 		Discard:     jetstream.DiscardOld,
 		Storage:     jetstream.FileStorage,
 		Compression: compression,

@@ -13,8 +13,8 @@ import (
 // Store is the file store of one stream. Its methods are safe for concurrent use, except
 // LastChecksum.
 type Store struct {
-	ss         server.StreamStore
-	fs         unsafe.Pointer // the same store as *fileStore
+	ss         server.StreamStore // the store, for its exported methods
+	fs         unsafe.Pointer     // the same store as a *fileStore, for linked functions and fields
 	layout     layout
 	dir        string
 	cfg        StoreConfig
@@ -41,7 +41,7 @@ type StoreConfig struct {
 	Cipher      Cipher
 	Key         Key // needed with a cipher
 	SyncAlways  bool
-	// BlockSize is in bytes; 0 lets nats-server choose. It uses 1 MB for the meta log and 4 MB for
+	// BlockSize is in bytes; 0 lets nats-server choose. A server uses 1 MB for the meta log and 4 MB for
 	// other Raft logs.
 	BlockSize uint64
 	// AsyncFlush leaves writes to the flush loop, as replicated streams do.
@@ -49,10 +49,13 @@ type StoreConfig struct {
 	// LogBacked marks the store of a replicated stream. With SyncAlways, only its Raft log is synced
 	// on each write, and the store itself before each snapshot.
 	LogBacked bool
-	// DropSubjectIndex makes UnloadBlock drop the block's subject index too, as a server does after two minutes.
+	// DropSubjectIndex makes UnloadBlock drop the block's subject index too, as a server does after two
+	// minutes.
 	DropSubjectIndex bool
 
-	syncOnFlush bool // as for the staging store of an atomic batch
+	// syncOnFlush makes the store fsync whenever it writes out its pending messages, even without SyncAlways.
+	// The staging store of an atomic batch does so.
+	syncOnFlush bool
 }
 
 // OpenStore opens and recovers, or creates, a store in dir without a server. The store has a
@@ -77,7 +80,7 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	if err := cfg.check(); err != nil {
 		return nil, fmt.Errorf("open store %q: %w", cfg.Name, err)
 	}
-	var keyGen func([]byte) ([]byte, error)
+	var keyGen func([]byte) ([]byte, error) // nil for no encryption
 	if cfg.Cipher.encrypts() {
 		keyGen = cfg.Key.keyGen()
 	}
@@ -95,7 +98,8 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.standalone, s.openedSeq = true, s.State().LastSeq
+	s.standalone = true
+	s.openedSeq = s.State().LastSeq
 	return s, nil
 }
 
@@ -109,12 +113,19 @@ func (c StoreConfig) check() error {
 	return errors.Join(checkCipher(c.Cipher), checkCompression(c.Compression))
 }
 
-func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
-	compression := server.NoCompression
-	if c.Compression == CompressionS2 {
-		compression = server.S2Compression
+// storeCompression converts c to nats-server's type.
+func storeCompression(c Compression) server.StoreCompression {
+	if c == CompressionS2 {
+		return server.S2Compression
 	}
-	var indexExpiry time.Duration
+	return server.NoCompression
+}
+
+// fileStoreConfig returns the part of c that nats-server takes as the configuration of a file store in dir.
+func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
+	reliesOnSyncedLog := c.SyncAlways && c.LogBacked
+	syncOnFlush := c.syncOnFlush || reliesOnSyncedLog
+	var indexExpiry time.Duration // 0 for the default
 	if c.DropSubjectIndex {
 		indexExpiry = time.Nanosecond
 	}
@@ -123,15 +134,16 @@ func (c StoreConfig) fileStoreConfig(dir string) server.FileStoreConfig {
 		BlockSize:    c.BlockSize,
 		SyncInterval: noBackgroundSync,
 		SyncAlways:   c.SyncAlways,
-		SyncOnFlush:  c.syncOnFlush || c.SyncAlways && c.LogBacked,
+		SyncOnFlush:  syncOnFlush,
 		AsyncFlush:   c.AsyncFlush && !c.SyncAlways,
 		Cipher:       storeCipher(c.Cipher),
-		Compression:  compression,
+		Compression:  storeCompression(c.Compression),
 
 		SubjectStateExpire: indexExpiry,
 	}
 }
 
+// streamConfig returns the part of c that nats-server takes as the configuration of the stream.
 func (c StoreConfig) streamConfig() server.StreamConfig {
 	replicas := 1
 	if c.LogBacked {
@@ -148,7 +160,7 @@ func (c StoreConfig) streamConfig() server.StreamConfig {
 		Replicas:    replicas,
 		MaxMsgs:     c.MaxMsgs,
 		Retention:   c.Retention.policy(),
-		Compression: c.fileStoreConfig("").Compression,
+		Compression: storeCompression(c.Compression),
 	}
 }
 
@@ -160,7 +172,8 @@ func newStore(ss server.StreamStore, dir string, cfg StoreConfig) (*Store, error
 	}
 	v := reflect.ValueOf(ss)
 	if want := fileStorePointer(nil).Type(); v.Type() != want {
-		return nil, fmt.Errorf("store of stream %q is a %s, not a %s: the stream does not use file storage", cfg.Name, v.Type(), want)
+		return nil, fmt.Errorf("store of stream %q is a %s, not a %s: the stream does not use file storage",
+			cfg.Name, v.Type(), want)
 	}
 	return &Store{ss: ss, fs: v.UnsafePointer(), layout: l, dir: dir, cfg: cfg}, nil
 }
@@ -178,9 +191,13 @@ func (s *Store) Config() StoreConfig { return s.cfg }
 // with SyncAlways. As in nats-server, a write error is sticky. The wrapper adds no allocation or
 // lock.
 func (s *Store) StoreMsg(subject string, hdr, msg []byte) (uint64, error) {
-	seq, _, err := s.ss.StoreMsg(subject, hdr, msg, 0)
+	const noTTL = 0
+	seq, _, err := s.ss.StoreMsg(subject, hdr, msg, noTTL)
 	return seq, err
 }
+
+// fieldsOf gives access to the unexported fields of m.
+func fieldsOf(m *server.StoreMsg) *storeMsg { return (*storeMsg)(unsafe.Pointer(m)) }
 
 // LoadMsg returns the payload of a message, or nil if seq is outside the stream's range. An
 // interior delete is an error.
@@ -192,10 +209,11 @@ func (s *Store) LoadMsg(seq uint64) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read message %d of stream %q: %w", seq, s.cfg.Name, err)
 	}
-	return (*storeMsg)(unsafe.Pointer(m)).msg, nil
+	return fieldsOf(m).msg, nil
 }
 
-// LoadLastMsg returns the payload of the last message of a subject, as a KV get does, or nil if there is none.
+// LoadLastMsg returns the payload of the last message of a subject, as a KV get does, or nil if there is
+// none.
 func (s *Store) LoadLastMsg(subject string) ([]byte, error) {
 	m, err := s.ss.LoadLastMsg(subject, nil)
 	switch {
@@ -204,11 +222,11 @@ func (s *Store) LoadLastMsg(subject string) ([]byte, error) {
 	case m == nil:
 		return nil, nil
 	}
-	return (*storeMsg)(unsafe.Pointer(m)).msg, nil
+	return fieldsOf(m).msg, nil
 }
 
-// UnloadBlock drops the buffer of the block that holds a message, so that its next use reads the file. It ignores the
-// last block, whose buffer may hold unwritten messages.
+// UnloadBlock drops the buffer of the block that holds message seq, so that the next use of the block reads
+// its file. It ignores the last block, whose buffer may hold unwritten messages.
 func (s *Store) UnloadBlock(seq uint64) {
 	storeLock := s.layout.storeMutex(s.fs)
 	storeLock.RLock()
@@ -264,7 +282,7 @@ func (s *Store) MarkDirty() {
 	lock := s.layout.storeMutex(s.fs)
 	lock.Lock()
 	defer lock.Unlock()
-	*(*int)(unsafe.Add(s.fs, s.layout.storeDirty))++
+	s.layout.incrementDirty(s.fs)
 }
 
 // WriteFullState writes the stream's state to index.db as nats-server does every
@@ -299,28 +317,36 @@ func (s *Store) writeState(write func(unsafe.Pointer) error) error {
 // The underlying function modifies the block's byte count and cipher stream. It therefore requires
 // a standalone store that has not been written to since OpenStore and is not in concurrent use.
 func (s *Store) LastChecksum() ([8]byte, error) {
-	var sum [8]byte
-	if !s.standalone {
-		return sum, fmt.Errorf("last checksum of stream %q: the store belongs to a server; close it and open the store again", s.cfg.Name)
+	sum, err := s.lastChecksum()
+	if err != nil {
+		return sum, fmt.Errorf("last checksum of stream %q: %w", s.cfg.Name, err)
 	}
-	if storeIsClosed(s.fs) {
-		return sum, fmt.Errorf("last checksum of stream %q: %w", s.cfg.Name, ErrClosed)
-	}
-	if s.State().LastSeq != s.openedSeq {
-		return sum, fmt.Errorf("last checksum of stream %q: the store was written to since it was opened; close it and open it again", s.cfg.Name)
+	return sum, nil
+}
+
+// lastChecksum is LastChecksum without the stream's name in its errors.
+func (s *Store) lastChecksum() ([8]byte, error) {
+	var none [8]byte
+	switch {
+	case !s.standalone:
+		return none, errors.New("the store belongs to a server; close it and open the store again")
+	case storeIsClosed(s.fs):
+		return none, ErrClosed
+	case s.State().LastSeq != s.openedSeq:
+		return none, errors.New("the store was written to since it was opened; close it and open it again")
 	}
 	lock := s.layout.storeMutex(s.fs)
 	lock.RLock()
 	defer lock.RUnlock()
-	mb := s.layout.lastBlock(s.fs)
-	if mb == nil {
-		return sum, fmt.Errorf("last checksum of stream %q: the store has no blocks; store a message first", s.cfg.Name)
+	block := s.layout.lastBlock(s.fs)
+	if block == nil {
+		return none, errors.New("the store has no blocks; store a message first")
 	}
-	got, file := s.blockChecksum(mb)
-	if len(got) != len(sum) {
-		return sum, fmt.Errorf("last checksum of stream %q: nats-server could not read or decrypt %s", s.cfg.Name, file)
+	sum, file := s.blockChecksum(block)
+	if len(sum) != len(none) {
+		return none, fmt.Errorf("nats-server could not read or decrypt %s", file)
 	}
-	return [8]byte(got), nil
+	return [8]byte(sum), nil
 }
 
 // blockChecksum returns the last checksum and the path of a *msgBlock, under the block's lock.
@@ -357,7 +383,11 @@ func (s *Store) WaitReadLock() { _ = s.writeErr() }
 // messages in the blocks and a stale index.db. Pending AsyncFlush writes are completed. If the
 // store belongs to a server, close the server afterwards.
 func (s *Store) Abandon() error {
-	if err := storeStop(s.fs, false, false); err != nil {
+	const (
+		deleteFiles = false
+		writeState  = false
+	)
+	if err := storeStop(s.fs, deleteFiles, writeState); err != nil {
 		return fmt.Errorf("abandon store of stream %q: %w", s.cfg.Name, err)
 	}
 	return nil
@@ -369,7 +399,7 @@ func (s *Store) Close() error {
 	if !s.standalone {
 		return fmt.Errorf("close store of stream %q: it belongs to a server; close the server instead", s.cfg.Name)
 	}
-	// Stop also writes the state, but ignores errors.
+	// Stop would write the state too, but would not report a failure to do so.
 	err := s.ForceWriteFullState()
 	if errors.Is(err, ErrClosed) {
 		return err

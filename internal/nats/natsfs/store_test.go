@@ -231,7 +231,8 @@ func TestLastChecksumUnreadable(t *testing.T) {
 	if err := st.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if st, err = OpenStore(dir, cfg); err != nil {
+	st, err = OpenStore(dir, cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.Close() }()
@@ -373,13 +374,13 @@ func TestKeyIsRedacted(t *testing.T) {
 func TestLogBufferIsBounded(t *testing.T) {
 	var l logBuffer
 	for i := range maxLogLines + 10 {
-		l.Warnf("line %d %s", i, strings.Repeat("x", 2*maxLogLine))
+		l.Warnf("line %d %s", i, strings.Repeat("x", 2*maxLineBytes))
 	}
 	l.Noticef("not kept")
 	l.Fatalf("end %d", 1)
 	l.Fatalf("end %d", 2)
-	got := l.all()
-	if len(got) != maxLogLines || !strings.HasPrefix(got[0], "[WRN] line 12 ") || len(got[0]) > 2*maxLogLine {
+	got := l.recentLines()
+	if len(got) != maxLogLines || !strings.HasPrefix(got[0], "[WRN] line 12 ") || len(got[0]) > 2*maxLineBytes {
 		t.Errorf("%d lines, the first is %.20q", len(got), got[0])
 	}
 	if l.fatalLine() != "[FTL] end 1" {

@@ -36,12 +36,15 @@ func (r Retention) policy() server.RetentionPolicy {
 // StreamBlockSize returns the block size in bytes that a server chooses for a stream with the
 // limits, retention and cipher of c (autoTuneFileStorageBlockSize in nats-server's stream.go).
 func StreamBlockSize(c StoreConfig) uint64 {
+	// A server caps the blocks of an encrypted stream only if the stream has no limits, so the first two
+	// cases pass false for "encrypted".
 	switch {
 	case c.MaxBytes > 0:
 		return dynBlkSize(c.Retention.policy(), c.MaxBytes, false)
 	case c.MaxMsgs > 0:
 		const enoughForLargestBlock = 1 << 10 // messages; more could overflow
-		return dynBlkSize(c.Retention.policy(), min(c.MaxMsgs, enoughForLargestBlock)*server.MAX_PAYLOAD_SIZE, false)
+		estimatedBytes := min(c.MaxMsgs, enoughForLargestBlock) * server.MAX_PAYLOAD_SIZE
+		return dynBlkSize(c.Retention.policy(), estimatedBytes, false)
 	case c.PerSubject > 0:
 		return kvBlockSize
 	}
@@ -49,8 +52,8 @@ func StreamBlockSize(c StoreConfig) uint64 {
 }
 
 const (
-	kvBlockSize    = 4 << 20
-	batchBlockSize = 8 << 20
+	kvBlockSize    = 4 << 20 // defaultKVBlockSize in nats-server's filestore.go
+	batchBlockSize = 8 << 20 // defaultLargeBlockSize, for the staging store of an atomic batch
 )
 
 // OpenStream opens or creates a standalone store in the directory where the server would keep a
@@ -65,33 +68,39 @@ type Reader struct {
 	store    *Store
 	filter   string
 	wildcard bool
-	next     uint64
-	message  server.StoreMsg
+	next     uint64          // the sequence from which Next searches
+	message  server.StoreMsg // reused by each call of Next
 }
 
 // NewReader returns a reader of the messages that are stored from now on.
 func (s *Store) NewReader(filter string) *Reader {
-	return &Reader{store: s, filter: filter, wildcard: !server.IsValidLiteralSubject(filter), next: s.State().LastSeq + 1}
+	return &Reader{
+		store:    s,
+		filter:   filter,
+		wildcard: !server.IsValidLiteralSubject(filter),
+		next:     s.State().LastSeq + 1,
+	}
 }
 
 // Position returns the sequence from which Next searches.
 func (r *Reader) Position() uint64 { return r.next }
 
-// Seek sets that sequence. If it has been deleted, Next starts at the oldest message.
+// Seek sets the sequence from which Next searches. If seq is before the oldest message, Next starts at the
+// oldest message.
 func (r *Reader) Seek(seq uint64) { r.next = seq }
 
 // Next loads the next message as a consumer does, and returns its sequence and when it was stored.
 // seq is 0 if there is none yet.
 func (r *Reader) Next() (seq uint64, stored time.Time, err error) {
 	_, seq, err = r.store.ss.LoadNextMsg(r.filter, r.wildcard, r.next, &r.message)
-	r.next = max(r.next, seq+1)
+	r.next = max(r.next, seq+1) // at EOF, seq is the stream's last sequence
 	switch {
 	case errors.Is(err, server.ErrStoreEOF):
 		return 0, time.Time{}, nil
 	case err != nil:
 		return 0, time.Time{}, fmt.Errorf("read stream %q: %w", r.store.cfg.Name, err)
 	}
-	return seq, time.Unix(0, (*storeMsg)(unsafe.Pointer(&r.message)).ts), nil
+	return seq, time.Unix(0, fieldsOf(&r.message).ts), nil
 }
 
 // SkipMsg assigns a sequence to a message without storing it, as a stream with interest retention
@@ -112,7 +121,7 @@ func (s *Store) EraseMsg(seq uint64) (bool, error) {
 }
 
 // Snapshot writes the pending messages and returns the stream's state as a Raft snapshot holds it.
-// With SyncAlways and LogBacked, it also syncs them.
+// With SyncAlways and LogBacked, it also fsyncs the messages.
 func (s *Store) Snapshot() ([]byte, error) {
 	if err := s.ss.FlushAllPending(); err != nil {
 		return nil, err
@@ -120,37 +129,56 @@ func (s *Store) Snapshot() ([]byte, error) {
 	return s.ss.EncodedStreamState(0, false)
 }
 
-// CommitBatch does the I/O of an atomic batch in a stream with one replica: it stages the messages
-// in a temporary store and syncs that, calls store to put them into the stream, and deletes the
-// temporary store. With SyncAlways the messages share one sync (processJetStreamAtomicBatchMsg in
-// nats-server's stream.go).
-func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], store func() error) (err error) {
-	cfg := StoreConfig{Name: "batch", BlockSize: batchBlockSize, AsyncFlush: true, syncOnFlush: true, Cipher: stream.cfg.Cipher, Key: stream.cfg.Key}
-	staged, err := s.OpenStore(filepath.Join(stream.dir, "batches", cfg.Name), cfg)
+// CommitBatch does the I/O of an atomic batch in a stream with one replica (processJetStreamAtomicBatchMsg in
+// nats-server's stream.go). It writes the payloads to a temporary staging store and fsyncs them, calls
+// storeMessages to put them into the stream, and deletes the staging store. With SyncAlways, the messages
+// share one fsync of the stream.
+func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], storeMessages func() error) (err error) {
+	staging, err := s.openStagingStore(stream)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, staged.ss.Delete(true)) }()
+	defer func() {
+		const inline = true // rather than in the background
+		err = errors.Join(err, staging.ss.Delete(inline))
+	}()
 	for payload := range payloads {
-		if _, err := staged.StoreMsg(cfg.Name, nil, payload); err != nil {
+		if _, err := staging.StoreMsg(stagingName, nil, payload); err != nil {
 			return err
 		}
 	}
-	if err := staged.ss.FlushAllPending(); err != nil {
+	if err := staging.ss.FlushAllPending(); err != nil {
 		return err
 	}
+
 	if !stream.cfg.SyncAlways {
-		return store()
+		return storeMessages()
 	}
 	stream.setSyncOnFlush(true)
 	defer stream.setSyncOnFlush(false)
-	if err := store(); err != nil {
+	if err := storeMessages(); err != nil {
 		return err
 	}
 	return stream.ss.FlushAllPending()
 }
 
-// setSyncOnFlush switches a store with SyncAlways between syncing each flush and each write.
+// stagingName is the name and the subject of the staging store of an atomic batch.
+const stagingName = "batch"
+
+// openStagingStore creates the staging store for an atomic batch of a stream.
+func (s *Server) openStagingStore(stream *Store) (*Store, error) {
+	return s.OpenStore(filepath.Join(stream.dir, "batches", stagingName), StoreConfig{
+		Name:        stagingName,
+		BlockSize:   batchBlockSize,
+		AsyncFlush:  true,
+		Cipher:      stream.cfg.Cipher,
+		Key:         stream.cfg.Key,
+		syncOnFlush: true,
+	})
+}
+
+// setSyncOnFlush sets when a store with SyncAlways fsyncs: in FlushAllPending if on is set, and otherwise
+// after each write.
 func (s *Store) setSyncOnFlush(on bool) {
 	lock := s.layout.storeMutex(s.fs)
 	lock.Lock()
@@ -168,5 +196,6 @@ func MessageEntry(subject string, payload []byte) []byte {
 
 // DeleteEntry returns the Raft entry that removes a message from a stream.
 func DeleteEntry(stream string, seq uint64, erase bool) []byte {
-	return encodeMsgDelete(unsafe.Pointer(&streamMsgDelete{Stream: stream, Seq: seq, NoErase: !erase}))
+	request := streamMsgDelete{Stream: stream, Seq: seq, NoErase: !erase}
+	return encodeMsgDelete(unsafe.Pointer(&request))
 }

@@ -18,10 +18,15 @@ func (s *Semaphore) WriteTermVote(dir string, termVote []byte) error {
 // PeerIDLen is the length in bytes of a Raft peer ID, and therefore of a vote.
 const PeerIDLen = 8
 
+// termLen is the length in bytes of an encoded term.
+const termLen = 8
+
 // TermVote returns the content of tav.idx, as encoded by nats-server's (*raft).writeTermVote: the
 // term as 8 little-endian bytes, followed by the vote, which may be empty.
 func TermVote(term uint64, vote string) []byte {
-	return append(binary.LittleEndian.AppendUint64(make([]byte, 0, 8+len(vote)), term), vote...)
+	data := make([]byte, 0, termLen+len(vote))
+	data = binary.LittleEndian.AppendUint64(data, term)
+	return append(data, vote...)
 }
 
 // TermVoteFile is the file that WriteTermVote writes.
@@ -29,8 +34,8 @@ const TermVoteFile = "tav.idx"
 
 // ParseTermVote is the inverse of TermVote. ok is false if data has an invalid length.
 func ParseTermVote(data []byte) (term uint64, vote string, ok bool) {
-	if len(data) != 8 && len(data) != 8+PeerIDLen {
+	if len(data) != termLen && len(data) != termLen+PeerIDLen {
 		return 0, "", false
 	}
-	return binary.LittleEndian.Uint64(data), string(data[8:]), true
+	return binary.LittleEndian.Uint64(data), string(data[termLen:]), true
 }
