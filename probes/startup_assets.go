@@ -6,8 +6,6 @@ import (
 	"math"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
@@ -85,24 +83,6 @@ func (n *restartNode) build(ctx context.Context) error {
 // eachGroup calls fn for each Raft group of the server, at most limit at a time.
 func (n *restartNode) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
 	return forEach(ctx, n.groups, limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
-}
-
-// forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
-// waiting for the calls in progress, which may be blocked on the disk.
-func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
-	return await(ctx, func() error {
-		var group errgroup.Group
-		group.SetLimit(limit)
-		for i := range n {
-			group.Go(func() error {
-				if ctx.Err() != nil {
-					return context.Cause(ctx)
-				}
-				return fn(i)
-			})
-		}
-		return group.Wait()
-	})
 }
 
 // createStream creates stream i with one message. The duplicate window is short, so that a start does not read it.

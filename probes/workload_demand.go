@@ -225,3 +225,43 @@ func (m *demandMeter) series(count func(ioCounts) float64) *measure.Series {
 	}
 	return series
 }
+
+// coldBytes returns the bytes of cold blocks that the stream's limit and its consumers have moved through, and
+// the most that they can have loaded beyond that, since they load whole blocks.
+func (s *emulatedStream) coldBytes() (passed, ahead int64) {
+	if !s.steady.Cold {
+		return 0, 0
+	}
+	var messages, readers int64
+	if s.steady.Limit > 0 {
+		stored := s.stored.Load()
+		messages, readers = stored-int64(float64(stored)*s.Group.EraseRate/s.Group.Rate), 1
+	}
+	furthest := map[int]int64{} // by consumer group, whose members share the blocks
+	for _, c := range s.consumers {
+		if c.cursor.Rate > 0 {
+			furthest[c.Audience] = max(furthest[c.Audience], c.passed.Load())
+		}
+	}
+	for _, n := range furthest {
+		messages, readers = messages+n, readers+1
+	}
+	return messages * s.RecordSize(), readers * s.blockSize
+}
+
+// randomReadDemand returns the bytes per second that the gets and puts of g read at their full rates: the bytes per
+// operation, times the rate. It therefore holds even if the volume did not keep up.
+func (g *emulatedGroup) randomReadDemand() float64 {
+	var answered, stored int64
+	for _, s := range g.streams {
+		answered += s.answered.Load()
+		stored += s.stored.Load()
+	}
+	// An unfinished operation has counted its bytes.
+	perOperation := func(bytes, operations int64) float64 {
+		return min(float64(bytes)/float64(max(1, operations)), float64(g.random.blocks.blockBytes))
+	}
+	gets := perOperation(g.random.getBytes.Load(), answered) * g.ServerGetRate()
+	puts := perOperation(g.random.putBytes.Load(), stored) * g.Rate
+	return gets + puts
+}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -60,18 +59,6 @@ type emulator struct {
 	// failure is done, with the error as its cause, once an operation has failed.
 	failure context.Context
 	fail    context.CancelCauseFunc
-}
-
-// emulatedGroup is one stream group of a replay.
-type emulatedGroup struct {
-	workload.StreamGroup
-	subject string // of its measurements
-	streams []*emulatedStream
-	payload *payloadPool
-	latency *sharedRecorder // from when a message was due until it was stored
-	random  randomReads
-	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
-	storedBytes, stateWrites, fsyncs atomic.Int64
 }
 
 // setupConcurrency lets streams and consumers share fsyncs while they are created.
@@ -210,39 +197,6 @@ func (r *emulator) isClosed() bool {
 // err returns the first error of a background operation, or nil.
 func (r *emulator) err() error { return context.Cause(r.failure) }
 
-// backlog returns the age of the oldest message that is due but not stored, or delivered but not
-// acknowledged, or of the oldest unanswered get.
-func (g *emulatedGroup) backlog(now time.Time) time.Duration {
-	age := max(0, now.Sub(g.oldestUnstored()), now.Sub(g.oldestUnanswered()))
-	for _, s := range g.streams {
-		for _, c := range s.consumers {
-			age = max(age, c.backlog(now))
-		}
-	}
-	return age
-}
-
-// oldestUnstored returns when the first message that is not stored yet was or will be due.
-func (g *emulatedGroup) oldestUnstored() time.Time {
-	return g.earliest(func(s *emulatedStream) time.Time { return s.due(s.stored.Load()) })
-}
-
-// oldestUnanswered returns when the first get that is not answered yet was or will be due.
-func (g *emulatedGroup) oldestUnanswered() time.Time {
-	return g.earliest(func(s *emulatedStream) time.Time { return s.getDue(s.answered.Load()) })
-}
-
-// earliest returns the minimum of a time over the streams of g.
-func (g *emulatedGroup) earliest(of func(*emulatedStream) time.Time) time.Time {
-	earliest := of(g.streams[0])
-	for _, s := range g.streams[1:] {
-		if t := of(s); t.Before(earliest) {
-			earliest = t
-		}
-	}
-	return earliest
-}
-
 // raftGroups returns the Raft groups of the streams' consumers, and then their own.
 func raftGroups(streams []*emulatedStream) (all []*natsfs.Group) {
 	var ofStreams []*natsfs.Group
@@ -292,95 +246,19 @@ func (r *emulator) close(ctx context.Context) error {
 	return err
 }
 
-// await calls fn and waits for it until ctx is done. fn then keeps running, since it may be blocked
-// on the disk.
-func await(ctx context.Context, fn func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- fn() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// opLog applies the operations of a stream or consumer in order: through its Raft log if it has
-// one, and otherwise at once. It is safe for concurrent use.
-type opLog[T any] struct {
-	group    *natsfs.Group // nil without replication
-	encode   func(T) []byte
-	apply    func(T) error
-	snapshot func() ([]byte, error)
-
-	// proposing keeps queue in the order of the log. It is held while the node's lock is awaited,
-	// and mu is not, so that entries can be applied meanwhile.
-	proposing, mu sync.Mutex
-	queue         []T // proposed and not yet applied
-}
-
-// submit applies ops, or queues them for the Raft log.
-func (l *opLog[T]) submit(ops ...T) error {
-	if l.group == nil {
-		for _, op := range ops {
-			if err := l.apply(op); err != nil {
-				return err
-			}
+// writebackStores returns the stores whose blocks age while the load runs.
+func (r *emulator) writebackStores() (stores []*writeback.Store) {
+	for _, s := range r.streams {
+		if s.Group.Rate == 0 && !s.steady.Cold {
+			continue
 		}
-		return nil
+		stores = append(stores, &writeback.Store{
+			Dir: s.store.Dir(), Evict: s.steady.Cold,
+			DirtyBytes: s.steady.Dirty * s.RecordSize(), DirtyFor: s.steady.DirtyFor,
+		})
+		for _, g := range raftGroups([]*emulatedStream{s}) {
+			stores = append(stores, &writeback.Store{Dir: g.Log().Dir()})
+		}
 	}
-	entries := make([][]byte, len(ops))
-	for i, op := range ops {
-		entries[i] = l.encode(op)
-	}
-	l.proposing.Lock()
-	defer l.proposing.Unlock()
-	l.mu.Lock()
-	l.queue = append(l.queue, ops...)
-	l.mu.Unlock()
-	return l.group.Propose(entries)
-}
-
-// Apply implements natsfs.StateMachine.
-func (l *opLog[T]) Apply() error {
-	l.mu.Lock()
-	op := l.queue[0]
-	l.queue = l.queue[1:]
-	l.mu.Unlock()
-	return l.apply(op)
-}
-
-// Snapshot implements natsfs.StateMachine.
-func (l *opLog[T]) Snapshot() ([]byte, error) { return l.snapshot() }
-
-// sharedRecorder is a recorder that can be read while its writers are blocked on the disk. Each
-// stream has a shard of its own, up to maxShards, so the locks are not contended.
-type sharedRecorder struct {
-	recorder *measure.Recorder
-	locks    []sync.Mutex
-}
-
-// maxShards limits memory, at half a megabyte per shard.
-const maxShards = 16
-
-func newSharedRecorder(writers int, expected time.Duration) *sharedRecorder {
-	shards := min(cmp.Or(writers, 1), maxShards)
-	return &sharedRecorder{measure.NewRecorder(shards, expected), make([]sync.Mutex, shards)}
-}
-
-// record counts an operation that ended at end, relative to the start of the load.
-func (r *sharedRecorder) record(writer int, end, latency time.Duration) {
-	shard := writer % len(r.locks)
-	r.locks[shard].Lock()
-	defer r.locks[shard].Unlock()
-	r.recorder.Shard(shard).Record(end, latency)
-}
-
-// distribution returns the operations recorded so far.
-func (r *sharedRecorder) distribution() *measure.Distribution {
-	for i := range r.locks {
-		r.locks[i].Lock()
-		defer r.locks[i].Unlock()
-	}
-	return r.recorder.Distribution()
+	return stores
 }

@@ -158,20 +158,3 @@ func (s *emulatedStream) get(n int64) error {
 	_, err := s.store.LoadLastMsg(subject)
 	return err
 }
-
-// randomReadDemand returns the bytes per second that the gets and puts of g read at their full rates: the bytes per
-// operation, times the rate. It therefore holds even if the volume did not keep up.
-func (g *emulatedGroup) randomReadDemand() float64 {
-	var answered, stored int64
-	for _, s := range g.streams {
-		answered += s.answered.Load()
-		stored += s.stored.Load()
-	}
-	// An unfinished operation has counted its bytes.
-	perOperation := func(bytes, operations int64) float64 {
-		return min(float64(bytes)/float64(max(1, operations)), float64(g.random.blocks.blockBytes))
-	}
-	gets := perOperation(g.random.getBytes.Load(), answered) * g.ServerGetRate()
-	puts := perOperation(g.random.putBytes.Load(), stored) * g.Rate
-	return gets + puts
-}

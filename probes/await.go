@@ -1,0 +1,38 @@
+package probes
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// await calls fn and waits for it until ctx is done. fn then keeps running, since it may be blocked
+// on the disk.
+func await(ctx context.Context, fn func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- fn() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
+// waiting for the calls in progress, which may be blocked on the disk.
+func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
+	return await(ctx, func() error {
+		var group errgroup.Group
+		group.SetLimit(limit)
+		for i := range n {
+			group.Go(func() error {
+				if ctx.Err() != nil {
+					return context.Cause(ctx)
+				}
+				return fn(i)
+			})
+		}
+		return group.Wait()
+	})
+}
