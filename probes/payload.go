@@ -62,3 +62,10 @@ func (p *payloadPool) timeStoreMsg(store *natsfs.Store, subject string) (time.Du
 	_, err := store.StoreMsg(subject, nil, *payload)
 	return time.Since(begin), err
 }
+
+// recordBytes returns the size of a message in a block (writeMsgRecordLocked in nats-server's
+// filestore.go).
+func recordBytes(subject string, payload units.Size) int64 {
+	const header, checksum = 22, 8
+	return header + int64(len(subject)) + int64(payload) + checksum
+}

@@ -2,12 +2,15 @@ package probes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"time"
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/sampling"
 	"storebench/profiles/workload"
 )
 
@@ -125,4 +128,46 @@ func (n *restartNode) close(ctx context.Context) error {
 	}
 	n.server = nil
 	return nil
+}
+
+// A first sample of pilotAssets streams and consumers shows how many can be created and opened within assetsTime.
+const pilotAssets, assetsTime = 6, 8 * time.Second
+
+// timeAssets returns the time to open the streams, consumers and Raft groups themselves. The sample is small on a
+// slow volume, so that a slow start is a result rather than a timeout.
+func (p *Startup) timeAssets(ctx context.Context, env *Env, s *storeSampler) (startTime, error) {
+	pilot := newAssetSample(p.Workload, pilotAssets)
+	began := time.Now()
+	t, err := p.timeSample(ctx, filepath.Join(env.Dir, "pilot"), pilot, s)
+	if err != nil {
+		return t, err
+	}
+	affordable := float64(pilot.size()) * assetsTime.Seconds() / time.Since(began).Seconds()
+	sample := newAssetSample(p.Workload, int(math.Ceil(affordable)))
+	if sample.size() < 2*pilot.size() {
+		return t, nil
+	}
+	return p.timeSample(ctx, filepath.Join(env.Dir, "server"), sample, s)
+}
+
+// timeSample starts a server whose streams are almost empty, and scales the time up to the workload. That has fsyncs
+// even with a warm cache, so its CPU time stands in for the latter.
+func (p *Startup) timeSample(ctx context.Context, dir string, sample assetSample, s *storeSampler) (_ startTime, err error) {
+	config := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
+	node := &restartNode{assetSample: sample, config: config, dir: dir, key: s.key}
+	defer func() { err = errors.Join(err, node.close(ctx)) }()
+	if err := node.build(ctx); err != nil {
+		return startTime{}, err
+	}
+	if s.cache, err = dropPageCache(node.dir); err != nil {
+		return startTime{}, err
+	}
+	sampler := sampling.StartSampler("")
+	err = node.start(ctx)
+	stats, elapsed := sampler.Lap()
+	t := startTime{cold: elapsed.Seconds() * node.scale(p.Workload)}
+	if stats.CPU != nil {
+		t.cached = t.cold * min(1, stats.CPU.Used)
+	}
+	return t, err
 }

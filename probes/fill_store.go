@@ -34,19 +34,8 @@ func fillStore(
 	return errors.Join(err, store.Close())
 }
 
-// recordBytes returns the size of a message in a block (writeMsgRecordLocked in nats-server's
-// filestore.go).
-func recordBytes(subject string, payload units.Size) int64 {
-	const header, checksum = 22, 8
-	return header + int64(len(subject)) + int64(payload) + checksum
-}
-
 // prefillTime returns the time allowed to write bytes before a round, on the slowest usable volume.
 func prefillTime(bytes int64) time.Duration {
 	const bytesPerSecond = 20e6
 	return time.Duration(float64(bytes) / bytesPerSecond * float64(time.Second))
 }
-
-// groupSetupTime is the time allowed to create and remove a Raft group's directory on a network
-// file system.
-const groupSetupTime = 5 * time.Millisecond
