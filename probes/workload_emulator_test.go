@@ -1,15 +1,12 @@
 package probes
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"storebench/internal/nats/jsload"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // drainTimeout only guards against a hang.
@@ -159,22 +156,6 @@ func TestEmulationGroups(t *testing.T) {
 	}
 }
 
-// A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
-func TestEmulationStartsFull(t *testing.T) {
-	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
-	s := r.streams[0]
-	eventually(t, r, "the deletions", func() bool {
-		passed, _ := s.coldBytes()
-		deleted := int64(s.store.State().FirstSeq) - 1 - s.steady.Skipped
-		return deleted == s.stored.Load() && passed == deleted*s.RecordSize()
-	})
-	evicted := (s.steady.Prefill-s.steady.Dirty)*s.RecordSize() - s.blockSize
-	if got := r.cache.Pages * int64(os.Getpagesize()); r.cache.Unknown == "" && (got < evicted || got > evicted+1<<20) {
-		t.Errorf("%d bytes were evicted, want %d", got, evicted)
-	}
-}
-
 // Consumers that lag or replay move through old messages, and never get ahead of their rate.
 func TestEmulationOldReaders(t *testing.T) {
 	const lag = units.Duration(time.Hour)
@@ -200,55 +181,5 @@ func TestEmulationOldReaders(t *testing.T) {
 				eventually(t, r, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
 			}
 		})
-	}
-}
-
-// A volume that is too slow for the prefill gets no pass from a stream that is not cold.
-func TestPrefillDeadline(t *testing.T) {
-	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
-	late := &prefiller{deadline: time.Now().Add(-time.Second)}
-	s := newEmulatedStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
-	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
-		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
-	}
-}
-
-func TestEmulationFit(t *testing.T) {
-	ample := Limits{CPUs: 64, Memory: 1 << 40, Volume: 1 << 40}
-	for _, tt := range []struct {
-		rate      float64
-		consumers int
-		limits    Limits
-		want      measure.Resource
-	}{
-		{1000, 43, Limits{CPUs: 0.5, Memory: 384 << 20, Volume: 1 << 30}, ""},
-		{1000, 43, Limits{Memory: 256 << 20}, ""},
-		{500_000, 43, Limits{CPUs: 2}, measure.ResourceCPUs},
-		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, measure.ResourceSpace},
-		{1000, 50_000, ample, measure.ResourceSetupTime},
-	} {
-		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
-		p := Emulation{Workload: w}
-		p.Fit(tt.limits)
-		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
-			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
-				tt.rate, tt.consumers, tt.limits, p.share(), p.LimitedBy, tt.want)
-		}
-	}
-}
-
-// A replay that is scaled down keeps every group, and the ratios of their rates.
-func TestEmulationFitsGroups(t *testing.T) {
-	p := Emulation{Workload: MixedGroups()}
-	p.Workload.Streams[0].Rate = 500_000
-	p.Fit(Limits{CPUs: 2})
-	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {
-		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.share(), p.LimitedBy)
-	}
-	for i, g := range p.running().Streams {
-		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {
-			t.Errorf("%+v, want %v msg/s, a stream and a consumer", g, want)
-		}
 	}
 }

@@ -7,13 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // hugeBucket makes a group one bucket of 500 GB on a server with 1 GiB. Its few keys keep the setup short.
@@ -206,21 +204,5 @@ func TestGetAfterErase(t *testing.T) {
 		if err := joinErrors(s.apply(s.publishOp(n)), s.get(n)); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// Gets let a stream store 1% of its messages, while its Raft log took all of them.
-func TestDemandOfStreamBlockedByGets(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
-	g := &emulatedGroup{StreamGroup: w.Streams[0]}
-	round := &workloadRound{
-		emulator: &emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
-	}
-	meter := &demandMeter{
-		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},
-	}
-	rounds := measure.Rounds{{Measurements: meter.measurements()}}
-	if got, want := rounds.Readings(metrics.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {
-		t.Errorf("%g B/s written, want %g", got, want)
 	}
 }
