@@ -1,6 +1,9 @@
-// Package writeback gives the blocks of JetStream stores the life that they have on a server that has run for
-// long. The kernel writes each file back 30 s after it was first changed, and old blocks leave the page cache.
-// A short run on a machine with free memory would see neither.
+// Package writeback ages the blocks of JetStream stores as on a long-running server. There, the kernel writes
+// each file back 30 s after it was first changed, and old blocks leave the page cache. A short run on a machine
+// with free memory would see neither effect.
+//
+//	block written              30 s later
+//	     ├── dirty, in the cache ──┼── written back ──► evicted, if the store is to be cold
 package writeback
 
 import (
@@ -18,33 +21,39 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// The defaults of Linux: vm.dirty_expire_centisecs and vm.dirty_writeback_centisecs.
+// The defaults of Linux.
 const (
-	age      = 30 * time.Second
-	interval = 5 * time.Second
+	dirtyExpiry  = 30 * time.Second // vm.dirty_expire_centisecs
+	passInterval = 5 * time.Second  // vm.dirty_writeback_centisecs
 )
 
 // Store is the file store of a stream or a Raft log.
 type Store struct {
 	Dir string
-	// Evict removes each block but the oldest and the newest from the page cache, once it has been there for 30 s.
+	// Evict removes a block from the page cache once it has been there for 30 s. The oldest and the newest
+	// block stay, because nats-server is using them.
 	Evict bool
-	// DirtyBytes are the newest bytes at the start. They count as written evenly over the last DirtyFor.
+	// DirtyBytes is the size of the newest data, which is not yet written back when Run starts. That data
+	// counts as having been written at an even rate during the last DirtyFor.
 	DirtyBytes int64
 	DirtyFor   time.Duration
 
-	since map[string]time.Time // when each block was first seen in the page cache, or last written back
+	// cachedSince has, by path, when a block entered the page cache or was last written back. It has no entry
+	// for an evicted block, and is nil before the first pass.
+	cachedSince map[string]time.Time
 }
 
 // Run writes back and evicts the blocks of the stores until ctx is done. It returns the first I/O error, and
 // blocks while the volume hangs. It does nothing on a system other than Linux.
 func Run(ctx context.Context, stores []*Store) error {
-	tick := time.NewTicker(interval)
+	tick := time.NewTicker(passInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		if err := pass(stores, time.Now()); errors.Is(err, volume.ErrNotSupported) {
+		err := pass(stores, time.Now())
+		if errors.Is(err, volume.ErrNotSupported) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		select {
@@ -55,7 +64,8 @@ func Run(ctx context.Context, stores []*Store) error {
 	return nil
 }
 
-// pass starts the writeback of all expired blocks at once, as the kernel does, and then evicts those that it may.
+// pass starts the writeback of all expired blocks at once, as the kernel does, and then evicts the blocks that
+// are to be cold.
 func pass(stores []*Store, now time.Time) error {
 	var evictable []string
 	for _, s := range stores {
@@ -68,76 +78,93 @@ func pass(stores []*Store, now time.Time) error {
 		evictable = append(evictable, evict...)
 	}
 	for _, path := range evictable {
-		err := withFile(path, func(f *os.File) error { return cmp.Or(volume.AwaitWriteback(f), volume.EvictCache(f)) })
-		if err != nil {
+		if err := withFile(path, evictAfterWriteback); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// expire returns the blocks that are due for writeback, and those of them that are to be evicted.
+// evictAfterWriteback waits for the writeback of f, since pages in flight cannot be evicted, and then evicts f.
+func evictAfterWriteback(f *os.File) error {
+	awaitErr := volume.AwaitWriteback(f)
+	evictErr := volume.EvictCache(f)
+	return cmp.Or(awaitErr, evictErr)
+}
+
+// expire returns the paths of the blocks that are due for writeback, and the subset that is to be evicted too.
+// It updates cachedSince on the assumption that the caller does both.
 func (s *Store) expire(now time.Time) (write, evict []string) {
 	blocks := Blocks(s.Dir)
-	if s.since == nil {
+	if s.cachedSince == nil {
 		s.backdate(blocks, now)
 	}
-	next := map[string]time.Time{}
+	cachedSince := map[string]time.Time{} // rebuilt, which drops the deleted and evicted blocks
 	for i, path := range blocks {
-		inUse := !s.Evict || i == 0 || i == len(blocks)-1
-		since, seen := s.since[path]
+		staysCached := !s.Evict || i == 0 || i == len(blocks)-1
+		since, tracked := s.cachedSince[path]
 		switch {
-		case !seen && (inUse || cached(path)):
-			next[path] = now.Add(-interval / 2) // on average
-		case !seen:
-		case now.Sub(since) < age:
-			next[path] = since
-		case inUse:
-			write, next[path] = append(write, path), now
+		case !tracked:
+			// A block that has entered the cache since the last pass did so half an interval ago, on average.
+			if staysCached || isCached(path) {
+				cachedSince[path] = now.Add(-passInterval / 2)
+			}
+		case now.Sub(since) < dirtyExpiry:
+			cachedSince[path] = since
+		case staysCached:
+			write = append(write, path)
+			cachedSince[path] = now
 		default:
-			write, evict = append(write, path), append(evict, path)
+			write = append(write, path)
+			evict = append(evict, path)
 		}
 	}
-	s.since = next
+	s.cachedSince = cachedSince
 	return write, evict
 }
 
-// backdate gives the blocks that hold the dirty bytes their age.
+// backdate initializes cachedSince for the blocks that hold the newest DirtyBytes. Each block gets the age of
+// its first byte, up to DirtyFor.
 func (s *Store) backdate(blocks []string, now time.Time) {
-	s.since = map[string]time.Time{}
-	var newer int64
+	s.cachedSince = map[string]time.Time{}
+	var bytes int64 // from the start of a block to the end of the store
 	for _, path := range slices.Backward(blocks) {
 		info, err := os.Stat(path)
-		if err != nil || newer >= s.DirtyBytes {
+		if err != nil || bytes >= s.DirtyBytes {
 			return
 		}
-		newer += info.Size()
-		share := min(1, float64(newer)/float64(s.DirtyBytes))
-		s.since[path] = now.Add(-time.Duration(share * float64(s.DirtyFor)))
+		bytes += info.Size()
+		share := min(1, float64(bytes)/float64(s.DirtyBytes))
+		age := time.Duration(share * float64(s.DirtyFor))
+		s.cachedSince[path] = now.Add(-age)
 	}
 }
 
 // Blocks returns the paths of the message blocks of the store in dir, the oldest first. It returns none if they
 // cannot be listed.
-func Blocks(dir string) (paths []string) {
+func Blocks(dir string) []string {
 	dir = filepath.Join(dir, "msgs")
 	entries, _ := os.ReadDir(dir) // the store's own operations report a failing volume
 	var numbers []int
 	for _, entry := range entries {
 		name, isBlock := strings.CutSuffix(entry.Name(), ".blk")
-		if n, err := strconv.Atoi(name); isBlock && err == nil {
+		if !isBlock {
+			continue
+		}
+		if n, err := strconv.Atoi(name); err == nil {
 			numbers = append(numbers, n)
 		}
 	}
 	slices.Sort(numbers)
+	var paths []string
 	for _, n := range numbers {
 		paths = append(paths, filepath.Join(dir, strconv.Itoa(n)+".blk"))
 	}
 	return paths
 }
 
-// cached reports whether any page of a file is known to be in the page cache.
-func cached(path string) bool {
+// isCached reports whether any page of a file is known to be in the page cache.
+func isCached(path string) bool {
 	var resident int64
 	err := withFile(path, func(f *os.File) (err error) {
 		resident, _, err = volume.Resident(f)
@@ -146,12 +173,14 @@ func cached(path string) bool {
 	return err == nil && resident > 0
 }
 
-// withFile calls fn with the opened file, unless its store has deleted it.
+// withFile calls fn with the opened file. A missing file is not an error, since a store deletes its blocks at
+// any time.
 func withFile(path string, fn func(*os.File) error) error {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	defer f.Close()

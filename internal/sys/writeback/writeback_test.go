@@ -46,17 +46,25 @@ func TestBlocks(t *testing.T) {
 // Dirty blocks are written back one by one as they reach 30 s. The oldest and the newest stay in the page cache.
 func TestExpire(t *testing.T) {
 	for _, evict := range []bool{true, false} {
-		s, start := newStore(t, 1, 2, 3, 4), time.Now()
-		s.Evict, s.DirtyBytes, s.DirtyFor = evict, 400, 28*time.Second
+		s := newStore(t, 1, 2, 3, 4)
+		s.Evict = evict
+		s.DirtyBytes = 400
+		s.DirtyFor = 28 * time.Second
+		start := time.Now()
 		var written, evicted []string
 		for second := 0; second <= 25; second += 5 {
 			write, gone := s.expire(start.Add(time.Duration(second) * time.Second))
-			written, evicted = append(written, numbers(write)), append(evicted, gone...)
+			written = append(written, numbers(write))
+			evicted = append(evicted, gone...)
 		}
 		if want := []string{"", "1", "2", "", "3", "4"}; !slices.Equal(written, want) {
 			t.Errorf("evict %v: written back %q, want %q", evict, written, want)
 		}
-		if got, want := numbers(evicted), map[bool]string{true: "2 3"}[evict]; got != want {
+		want := ""
+		if evict {
+			want = "2 3"
+		}
+		if got := numbers(evicted); got != want {
 			t.Errorf("evict %v: evicted %q, want %q", evict, got, want)
 		}
 	}
