@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// await calls fn and waits for it until ctx is done. fn then keeps running, since it may be blocked
-// on the disk.
+// await calls fn and returns its error. If ctx is done first, await returns the cause and leaves fn running,
+// since fn may be blocked on the disk.
 func await(ctx context.Context, fn func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- fn() }()
@@ -19,8 +19,9 @@ func await(ctx context.Context, fn func() error) error {
 	}
 }
 
-// forEach calls fn(0) to fn(n-1), at most limit at a time. If ctx is canceled, it returns without
-// waiting for the calls in progress, which may be blocked on the disk.
+// forEach calls fn(0) to fn(n-1), at most limit at a time, and returns the first error. An error does not stop
+// the other calls. If ctx is done, it returns without waiting for the calls in progress, which may be blocked
+// on the disk.
 func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 	return await(ctx, func() error {
 		var group errgroup.Group

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// busyClock measures the time in which at least one operation is in progress, like the utilization of iostat. It is
-// safe for concurrent use. A nil clock measures nothing, so that only operations with an fsync pay for its lock.
+// busyClock measures the time in which at least one operation is in progress, like the utilization of iostat.
+// It is safe for concurrent use. A nil clock measures nothing, so that only streams with serial fsyncs pay for
+// the lock.
 type busyClock struct {
 	mu     sync.Mutex
-	active int
-	since  time.Time // when active last rose from 0
-	total  time.Duration
+	active int           // operations in progress
+	since  time.Time     // when active last rose from 0
+	total  time.Duration // of the busy periods that have ended
 }
 
 // begin starts an operation.

@@ -9,7 +9,8 @@ import (
 	"storebench/internal/units"
 )
 
-// fillStore creates a store of at most the given bytes, with messages of the given size, and closes it.
+// fillStore creates a store in dir, fills it with as many messages of the given size as fit into bytes, and
+// closes it. It stores at least one message.
 func fillStore(
 	ctx context.Context, server *natsfs.Server, dir string, cfg natsfs.StoreConfig, bytes int64, size units.Size,
 ) error {
@@ -21,17 +22,23 @@ func fillStore(
 	if len(cfg.Subjects) > 0 {
 		subject = cfg.Subjects[0]
 	}
-	record := recordBytes(subject, size)
+	count := max(1, bytes/recordBytes(subject, size))
+	err = fillSubject(ctx, store, subject, count, size)
+	return errors.Join(err, store.Close())
+}
+
+// fillSubject stores count messages of the given size, unless ctx is done first.
+func fillSubject(ctx context.Context, store *natsfs.Store, subject string, count int64, size units.Size) error {
 	payloads := newPayloadPool(size)
-	for range max(1, bytes/record) {
-		if err = context.Cause(ctx); err != nil {
-			break
+	for range count {
+		if err := context.Cause(ctx); err != nil {
+			return err
 		}
-		if _, err = payloads.storeMsg(store, subject); err != nil {
-			break
+		if _, err := payloads.storeMsg(store, subject); err != nil {
+			return err
 		}
 	}
-	return errors.Join(err, store.Close())
+	return nil
 }
 
 // prefillTime returns the time allowed to write bytes before a round, on the slowest usable volume.

@@ -16,10 +16,11 @@ type payloadPool struct{ buffers sync.Pool }
 
 // newPayloadPool returns a pool for payloads of the given size.
 func newPayloadPool(size units.Size) *payloadPool {
-	return &payloadPool{sync.Pool{New: func() any { return new(make([]byte, size)) }}}
+	newBuffer := func() any { return new(make([]byte, size)) }
+	return &payloadPool{buffers: sync.Pool{New: newBuffer}}
 }
 
-// next returns a new payload, which the caller returns to p.buffers.
+// next returns a new payload, which the caller must put back into p.buffers.
 func (p *payloadPool) next() *[]byte {
 	payload := p.buffers.Get().(*[]byte)
 	randdata.Fill(*payload)
@@ -40,7 +41,7 @@ func (p *payloadPool) entry(subject string) []byte {
 	return natsfs.MessageEntry(subject, *payload)
 }
 
-// batch yields count new payloads. Each is valid until the next.
+// batch yields count new payloads. Each payload is valid only until the next is yielded.
 func (p *payloadPool) batch(count int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for range count {
@@ -54,7 +55,8 @@ func (p *payloadPool) batch(count int) iter.Seq[[]byte] {
 	}
 }
 
-// timeStoreMsg stores a new message, and returns the latency without the time to generate it.
+// timeStoreMsg stores a new message, and returns the latency of StoreMsg alone, without the time to
+// generate the payload.
 func (p *payloadPool) timeStoreMsg(store *natsfs.Store, subject string) (time.Duration, error) {
 	payload := p.next()
 	defer p.buffers.Put(payload)
@@ -66,6 +68,9 @@ func (p *payloadPool) timeStoreMsg(store *natsfs.Store, subject string) (time.Du
 // recordBytes returns the size of a message in a block (writeMsgRecordLocked in nats-server's
 // filestore.go).
 func recordBytes(subject string, payload units.Size) int64 {
-	const header, checksum = 22, 8
+	const (
+		header   = 22
+		checksum = 8
+	)
 	return header + int64(len(subject)) + int64(payload) + checksum
 }

@@ -14,18 +14,25 @@ import (
 // file system.
 const groupSetupTime = 5 * time.Millisecond
 
-// groupFootprint returns the footprint of n groups. Each has a directory, a file and a temporary
-// file, of one block each.
-func groupFootprint(n int64) Footprint { return Footprint{Bytes: n * 3 * 4096, Files: n*3 + 2} }
+// groupFootprint returns the footprint of the directories of n Raft groups.
+func groupFootprint(n int64) Footprint {
+	const (
+		filesPerGroup = 3    // the directory, the term and vote file, and its temporary copy
+		bytesPerFile  = 4096 // one block of the file system
+		spareFiles    = 2
+	)
+	files := n * filesPerGroup
+	return Footprint{Bytes: files * bytesPerFile, Files: files + spareFiles}
+}
 
 // votedPeer is a Raft peer ID, which has 8 bytes.
 const votedPeer = "storebch"
 
-// prepareGroups creates and syncs n group directories, each with the file of an earlier term, as on
-// a running server.
+// prepareGroups creates and syncs the directories of n Raft groups under dir, and returns their paths. As on a
+// running server, each already has a term and vote file from an earlier election.
 func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 	dirs := make([]string, n)
-	earlier := natsfs.TermVote(1, votedPeer)
+	earlierVote := natsfs.TermVote(1, votedPeer)
 	for i := range dirs {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -34,7 +41,7 @@ func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 		if err := os.Mkdir(dirs[i], 0o700); err != nil {
 			return nil, fmt.Errorf("create Raft group directory: %w", err)
 		}
-		if err := os.WriteFile(filepath.Join(dirs[i], "tav.idx"), earlier, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dirs[i], "tav.idx"), earlierVote, 0o600); err != nil {
 			return nil, fmt.Errorf("create term and vote file: %w", err)
 		}
 	}

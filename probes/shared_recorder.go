@@ -8,19 +8,21 @@ import (
 	"storebench/results/measure"
 )
 
-// sharedRecorder is a recorder that can be read while its writers are blocked on the disk. Each
-// stream has a shard of its own, up to maxShards, so the locks are not contended.
+// sharedRecorder is a measure.Recorder that can be read while its writers are still running, or are blocked on
+// the disk. Each writer has a shard of its own, up to maxShards, so the locks are rarely contended.
 type sharedRecorder struct {
 	recorder *measure.Recorder
-	locks    []sync.Mutex
+	locks    []sync.Mutex // one per shard
 }
 
-// maxShards limits memory, at half a megabyte per shard.
+// maxShards limits the memory of a sharedRecorder, at half a megabyte per shard.
 const maxShards = 16
 
+// newSharedRecorder returns a recorder for a number of concurrent writers and a round of the expected length.
 func newSharedRecorder(writers int, expected time.Duration) *sharedRecorder {
-	shards := min(cmp.Or(writers, 1), maxShards)
-	return &sharedRecorder{measure.NewRecorder(shards, expected), make([]sync.Mutex, shards)}
+	writers = cmp.Or(writers, 1)
+	shards := min(writers, maxShards)
+	return &sharedRecorder{recorder: measure.NewRecorder(shards, expected), locks: make([]sync.Mutex, shards)}
 }
 
 // record counts an operation that ended at end, relative to the start of the load.
@@ -31,7 +33,7 @@ func (r *sharedRecorder) record(writer int, end, latency time.Duration) {
 	r.recorder.Shard(shard).Record(end, latency)
 }
 
-// distribution returns the operations recorded so far.
+// distribution returns the operations recorded so far. It holds the locks of all shards until it returns.
 func (r *sharedRecorder) distribution() *measure.Distribution {
 	for i := range r.locks {
 		r.locks[i].Lock()
