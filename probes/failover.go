@@ -13,18 +13,21 @@ import (
 	"storebench/results/measure"
 )
 
-// Failover measures the election storm after a peer has failed, while a replay of the workload loads the volume. The
-// round's duration is the time for which that load runs first. Without replicated streams there is no storm.
+// Failover measures the election storm after a peer has failed, while an emulation of the workload loads the
+// volume. Without replicated streams there is no storm. Under the same load, it then times a worst case of a
+// healthy server: WriteFullState during a periodic sync.
 //
-// Under the same load, it then times a worst case of a healthy server: WriteFullState during a periodic sync.
+//	load ├────────────────────────────────────────────────────────────────────────────┤
+//	     ├── Env.Warmup + Env.Duration ──┼── storm ──┼── WriteFullState during sync ──┤
 type Failover struct{ Emulation }
 
-// maxStormGroups limits an election storm. Its time is proportional to the number of groups, and is scaled up to
-// the workload.
+// maxStormGroups limits the Raft groups in an election storm. The time of a storm is proportional to their
+// number, so it is scaled up for a workload that has more.
 const maxStormGroups = 8000
 
-// coincidenceTimeout limits WriteFullState during a sync, which waits for up to 30 s of the stream's messages.
-const coincidenceTimeout = workload.WritebackAge + grace
+// fullStateDuringSyncTimeout limits WriteFullState and the sync that it waits for. That sync writes up to
+// WritebackAge of the stream's messages.
+const fullStateDuringSyncTimeout = workload.WritebackAge + grace
 
 // Info implements Probe.
 func (p *Failover) Info() Info {
@@ -32,19 +35,20 @@ func (p *Failover) Info() Info {
 	info := Info{
 		Metrics:    []metrics.Metric{metrics.WriteFullStateSync},
 		Footprint:  groupFootprint(int64(groups)),
-		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + coincidenceTimeout,
+		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + fullStateDuringSyncTimeout,
 		ParallelIO: min(groups, p.Workload.Server.Semaphore),
 	}
 	if groups > 0 {
 		info.Metrics = append(info.Metrics, metrics.Election)
 	}
-	return p.info(info)
+	return p.addNeeds(info)
 }
 
-// Fit implements Fitter. The replay gets the space that the storm leaves.
+// Fit implements Fitter. The emulation gets the space that the storm leaves.
 func (p *Failover) Fit(limits Limits) string {
 	if limits.Volume > 0 {
-		limits.Volume = max(1, limits.Volume-groupFootprint(int64(p.stormGroups())).Bytes)
+		stormBytes := groupFootprint(int64(p.stormGroups())).Bytes
+		limits.Volume = max(1, limits.Volume-stormBytes) // 0 would mean no limit
 	}
 	return p.Emulation.Fit(limits)
 }
@@ -58,50 +62,65 @@ func (p *Failover) stormGroups() int {
 }
 
 // Run implements Probe.
-func (p *Failover) Run(ctx context.Context, env *Env) (rounds measure.Rounds, err error) {
-	// The groups are created before the load starts, and outside of its directory.
+func (p *Failover) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
+	// The storm's Raft groups are created before the load starts, and outside of the emulator's directory.
 	groupDirs, err := prepareGroups(ctx, env.Dir, p.stormGroups())
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	r, err := p.open(ctx, env, filepath.Join(env.Dir, "workload"))
+	e, err := p.open(ctx, env, filepath.Join(env.Dir, "workload"))
 	if err != nil {
 		return nil, err
 	}
-	r.startLoad(ctx)
-	err = sleep(ctx, env.Warmup+env.Duration)
-	if err == nil && len(groupDirs) > 0 {
-		var election measure.Round
-		election, err = p.measureElection(ctx, env, r, groupDirs)
+	e.startLoad(ctx)
+	rounds, err := p.measureUnderLoad(ctx, env, e, groupDirs)
+	return rounds, joinErrors(err, e.err(), e.close(ctx))
+}
+
+// measureUnderLoad lets the load run for the time of a round, and then measures the storm and WriteFullState. A
+// phase that fails still returns its round, but is the last.
+func (p *Failover) measureUnderLoad(
+	ctx context.Context, env *Env, e *emulator, groupDirs []string,
+) (measure.Rounds, error) {
+	if err := sleep(ctx, env.Warmup+env.Duration); err != nil {
+		return nil, err
+	}
+	var rounds measure.Rounds
+	if len(groupDirs) > 0 {
+		election, err := p.measureElection(ctx, env, e, groupDirs)
 		rounds = append(rounds, election)
+		if err != nil {
+			return rounds, err
+		}
 	}
-	if err == nil {
-		var coincidence measure.Round
-		coincidence, err = measureCoincidence(ctx, env, r.busiest().store)
-		rounds = append(rounds, coincidence)
-	}
-	return rounds, joinErrors(err, r.err(), r.close(ctx))
+	fullState, err := measureFullStateDuringSync(ctx, env, e.busiestStream().store)
+	return append(rounds, fullState), err
 }
 
-// measureElection runs the storm behind the replay's I/O semaphore.
-func (p *Failover) measureElection(ctx context.Context, env *Env, r *emulator, dirs []string) (measure.Round, error) {
-	sampler, before, start := env.StartSampler(), r.server.SemaphoreStats(), time.Now()
-	s := runStorm(ctx, r.server.Semaphore(), dirs, minElectionTimeout)
+// measureElection runs an election storm that shares the I/O semaphore with the emulator's load.
+func (p *Failover) measureElection(
+	ctx context.Context, env *Env, e *emulator, groupDirs []string,
+) (measure.Round, error) {
+	sampler := env.StartSampler()
+	semaphoreBefore := e.server.SemaphoreStats()
+	start := time.Now()
+	storm := runStorm(ctx, e.server.Semaphore(), groupDirs, minElectionTimeout)
 	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(r.server.SemaphoreStats().Sub(before))
-	return p.electionRound(s, start, stats), s.err(ctx)
+	stats.Semaphore = toSemaphoreWaits(e.server.SemaphoreStats().Sub(semaphoreBefore))
+	return p.electionRound(storm, start, stats), storm.err(ctx)
 }
 
-// electionRound returns the round of a storm, with its times scaled up to all Raft groups of the workload.
-func (p *Failover) electionRound(s stormResult, start time.Time, stats measure.SystemStats) measure.Round {
-	scale := float64(p.Workload.RaftGroups()) / float64(s.groups)
-	for i, latency := range s.latencies {
-		s.latencies[i] = scaleTime(latency, scale)
+// electionRound returns the round of a storm. It scales the storm's latencies, in place, up to all Raft groups
+// of the workload.
+func (p *Failover) electionRound(storm stormResult, start time.Time, stats measure.SystemStats) measure.Round {
+	scale := float64(p.Workload.RaftGroups()) / float64(storm.groups)
+	for i, latency := range storm.latencies {
+		storm.latencies[i] = scaleTime(latency, scale)
 	}
-	round := measure.NewRound(start, s.elapsed, stats, measure.Latency(metrics.Election, s.distribution()))
+	round := measure.NewRound(start, storm.elapsed, stats, measure.Latency(metrics.Election, storm.distribution()))
 	if scale > 1 {
 		round.Warnings = []string{fmt.Sprintf("the election time is extrapolated %s× from %s Raft groups",
-			units.Number(scale), units.Comma(int64(s.groups)))}
+			units.Number(scale), units.Comma(int64(storm.groups)))}
 	}
 	return round
 }
@@ -109,6 +128,7 @@ func (p *Failover) electionRound(s stormResult, start time.Time, stats measure.S
 // maxScaledTime keeps an extrapolated time within the range of a histogram.
 const maxScaledTime = 59 * time.Minute
 
+// scaleTime returns d times scale, but at most maxScaledTime.
 func scaleTime(d time.Duration, scale float64) time.Duration {
 	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
 }
@@ -116,22 +136,25 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 // syncHeadStart lets a sync take its locks before WriteFullState asks for them.
 const syncHeadStart = time.Millisecond
 
-// measureCoincidence times WriteFullState during the periodic sync of a store. The two timers of a server meet only
-// now and then, but the stream then waits for as long.
-func measureCoincidence(ctx context.Context, env *Env, store *natsfs.Store) (measure.Round, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, coincidenceTimeout, ErrAborted)
+// measureFullStateDuringSync times WriteFullState during the periodic sync of a store. On a server the two timers
+// rarely coincide, but when they do, the stream is blocked for this latency.
+func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Store) (measure.Round, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
 	defer cancel()
-	sampler, start := env.StartSampler(), time.Now()
+	sampler := env.StartSampler()
+	start := time.Now()
 	synced := make(chan error, 1)
 	go func() { synced <- store.SyncBlocks() }()
 	time.Sleep(syncHeadStart)
-	began := time.Now()
+
+	writeStart := time.Now()
 	err := await(ctx, func() error {
 		store.MarkDirty()
 		return store.WriteFullState()
 	})
-	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(time.Since(began), err == nil))
-	if err == nil {
+	finished := err == nil
+	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(time.Since(writeStart), finished))
+	if finished {
 		err = await(ctx, func() error { return <-synced })
 	}
 	return measure.NewRound(start, time.Since(start), sampler.Stop(), latency), err

@@ -39,7 +39,7 @@ func (s assetSample) size() int { return s.streams + s.consumers }
 
 // scale returns how many times more streams and consumers w has.
 func (s assetSample) scale(w workload.Workload) float64 {
-	return float64(workload.Sum(w, assets)) / float64(s.size())
+	return float64(workload.Sum(w, assetsWithFiles)) / float64(s.size())
 }
 
 // footprint returns the space for the small files.

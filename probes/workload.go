@@ -35,92 +35,105 @@ func (p *Workload) Info() Info {
 		info.Metrics = append(info.Metrics, metrics.DemandRandomReads, metrics.BlockLoad, metrics.BlockLoadCached)
 		info.Overhead += blockLoadTimeout
 	}
-	return p.info(info)
+	return p.addNeeds(info)
 }
 
-// The most that a workload may ask of a volume with live data: a third of the baseline of an AWS gp3
-// volume, written and read.
+// The highest load that is allowed on a volume with live data: a third of the baseline throughput (reads and
+// writes together) and of the baseline IOPS of an AWS gp3 volume.
 const (
 	maxLiveBytesPerSecond  = 40e6
 	maxLiveWritesPerSecond = 1000
 )
 
-// maxLiveRate is the highest msg/s allowed on a volume with live data: about that of a busy server.
-// Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed one.
+// maxLiveRate is the highest msg/s allowed on a volume with live data: about the rate of a busy server.
+// Few volumes sustain much more, and an open loop that falls behind writes as fast as a closed loop.
 const maxLiveRate = 10_000
 
 // lightEnoughForLiveData reports whether the workload may run beside a live server.
 func (p *Workload) lightEnoughForLiveData() bool {
 	w := p.running()
-	writes := 0.0
+	var writesPerSecond, bytesPerSecond float64
 	for _, g := range w.Streams {
-		if writes += stateWriteRate(g) + g.EraseRate; w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
-			writes += g.Rate
+		writesPerSecond += stateWriteRate(g) + g.EraseRate
+		if w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
+			writesPerSecond += g.Rate
 		}
+		// Besides writing its messages, a stream reads cold blocks or may write its Raft log.
+		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadRate())
 	}
-	bytes := workload.Sum(w, func(g workload.StreamGroup) float64 {
-		return g.ByteRate() + max(g.ByteRate(), g.ColdReadRate()) // a stream without reads may write its Raft log
-	})
-	bytes += p.Workload.RandomReadRate() * p.share()
-	lightMessages := w.Rate()+w.GetRate() <= maxLiveRate && bytes <= maxLiveBytesPerSecond
-	return lightMessages && writes <= maxLiveWritesPerSecond && workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
+	bytesPerSecond += p.Workload.RandomReadRate() * p.share()
+	return w.Rate()+w.GetRate() <= maxLiveRate &&
+		bytesPerSecond <= maxLiveBytesPerSecond &&
+		writesPerSecond <= maxLiveWritesPerSecond &&
+		workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
 }
 
-// Run implements Probe.
+// Run implements Probe. It returns a round for the load, after a round for the block loads if the workload
+// has random reads.
 func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	r, err := p.open(ctx, env, env.Dir)
+	e, err := p.open(ctx, env, env.Dir)
 	if err != nil {
 		return nil, err
 	}
-	w := &workloadRound{emulator: r, share: p.share(), duration: env.Warmup + env.Duration}
-	blockLoads, err := p.prepareRandomReads(ctx, env, r)
+	blockLoads, err := p.prepareRandomReads(ctx, env, e)
 	if err != nil {
-		return nil, joinErrors(err, r.close(ctx))
+		return nil, joinErrors(err, e.close(ctx))
 	}
-	startupWarnings := len(r.server.Warnings())
-	rounds, err := w.run(ctx, env)
+	startupWarnings := len(e.server.Warnings())
+	round := &workloadRound{emulator: e, share: p.share(), duration: env.Warmup + env.Duration}
+	rounds, err := round.run(ctx, env)
 	if len(rounds) > 0 {
-		rounds[0].Warnings = serverWarnings(r.server, startupWarnings, env.Dir)
+		rounds[0].Warnings = serverWarnings(e.server, startupWarnings, env.Dir)
 	}
-	return append(blockLoads, rounds...), joinErrors(err, r.close(ctx))
+	return append(blockLoads, rounds...), joinErrors(err, e.close(ctx))
 }
 
-// The groups share blockLoadTime to measure their block loads. blockLoadTimeout limits that on a slow volume.
-const blockLoadTime, blockLoadTimeout = 2 * time.Second, 30 * time.Second
+const (
+	// blockLoadTime is the most time for which cold block loads are measured, over all stream groups.
+	blockLoadTime = 2 * time.Second
+	// blockLoadTimeout limits prepareRandomReads on a slow volume.
+	blockLoadTimeout = 30 * time.Second
+)
 
-// prepareRandomReads measures the block loads, and then warms up the buckets.
-func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, r *emulator) (measure.Rounds, error) {
+// prepareRandomReads measures the block loads, and then warms up the KV buckets.
+func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, e *emulator) (measure.Rounds, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
 	defer cancel()
-	rounds, err := p.measureBlockLoads(ctx, env, r)
+	rounds, err := p.measureBlockLoads(ctx, env, e)
 	if err != nil {
 		return nil, err
 	}
-	return rounds, forEach(ctx, len(r.streams), prefillConcurrency, func(i int) error { return r.streams[i].loadBucket() })
+	err = forEach(ctx, len(e.streams), prefillConcurrency, func(i int) error { return e.streams[i].warmUpBucket() })
+	return rounds, err
 }
 
-// measureBlockLoads measures how fast one stream of each group with random reads loads blocks, before the load
-// starts. That may saturate the volume, so it is left out beside live data.
-func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *emulator) (measure.Rounds, error) {
-	groups := r.withRandomReads()
+// measureBlockLoads measures how fast a single stream loads cold and cached blocks, for each group with random
+// reads. It runs before the load starts. It may saturate the volume, so it is skipped beside live data.
+func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, e *emulator) (measure.Rounds, error) {
+	groups := e.groupsWithRandomReads()
 	if len(groups) == 0 || p.BesideLiveData {
 		return nil, nil
 	}
-	duration := min(blockLoadTime, env.Duration/4) / time.Duration(len(groups))
-	sampler, start := env.StartSampler(), time.Now()
+	totalTime := min(blockLoadTime, env.Duration/4)
+	coldTime := totalTime / time.Duration(len(groups))
+	cachedTime := coldTime / 10
+
+	sampler := env.StartSampler()
+	start := time.Now()
 	var measured []measure.Measurement
 	err := await(ctx, func() error {
 		for _, g := range groups {
 			sample := g.random.sample
-			cached, err := sample.throughput(sample.cached, duration/10)
+			cached, err := sample.throughput(sample.cached, cachedTime)
 			if err != nil {
 				return err
 			}
-			cold, err := sample.throughput(sample.cold, duration)
+			cold, err := sample.throughput(sample.cold, coldTime)
 			if err != nil {
 				return err
 			}
-			measured = append(measured, measure.Value(metrics.BlockLoad, cold).Of(g.subject),
+			measured = append(measured,
+				measure.Value(metrics.BlockLoad, cold).Of(g.subject),
 				measure.Value(metrics.BlockLoadCached, cached).Of(g.subject))
 		}
 		return nil
@@ -129,6 +142,6 @@ func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, r *emulator)
 	if err != nil {
 		return nil, err
 	}
-	stats.Cache = r.cache
+	stats.Cache = e.cache
 	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, measured...)}, nil
 }

@@ -12,24 +12,23 @@ import (
 	"storebench/profiles/workload"
 )
 
-// emulatedConsumer is one consumer of a replay, with a client that acknowledges at once.
+// emulatedConsumer is one consumer of an emulator, with a client that acknowledges each message promptly.
 type emulatedConsumer struct {
 	jsload.Consumer
 	stream *emulatedStream
 	state  *natsfs.Consumer // nil if the state is in memory
 	log    opLog[consumerOp]
-	wake   chan struct{} // signals new messages, or space for more deliveries
-	ackDue chan struct{} // signals that unacked is not empty
+	wake   chan struct{} // signals that there may be messages to deliver
+	ackDue chan struct{} // signals that unsentAcks is not empty
 
-	// cursor is set if the consumer reads old messages, and passed is the sequences that it has moved through.
-	cursor workload.Cursor
-	passed atomic.Int64
+	cursor workload.Cursor // zero unless the consumer lags or replays, and so reads old messages
+	passed atomic.Int64    // the number of sequences that the cursor has moved through
 
-	mu        sync.Mutex
-	pending   int          // deliveries that are not done
-	oldest    time.Time    // about when the oldest of them was stored
-	unacked   []consumerOp // acks that the client has yet to send
-	lastWrite time.Time    // of the state; in the future if one is scheduled
+	mu             sync.Mutex
+	pending        int          // deliveries that are submitted but not complete
+	oldestPending  time.Time    // approximately when the message of the oldest pending delivery was stored
+	unsentAcks     []consumerOp // acks that the client has yet to send
+	lastStateWrite time.Time    // in the future while a write is scheduled
 }
 
 // consumerOp is a delivery or its acknowledgement.
@@ -38,99 +37,139 @@ type consumerOp struct {
 	ack bool
 }
 
-// ackDelay is the client's time from a delivery to its ack. Without one, both would often share a
-// state write, which they do not on a server.
+// ackDelay is the client's time from a delivery to its ack. Without a delay, the delivery and the ack would
+// often share a state write, which they do not on a server.
 const ackDelay = 2 * time.Millisecond
 
 // newEmulatedConsumer returns a consumer of s that is not opened yet.
 func newEmulatedConsumer(s *emulatedStream, consumer jsload.Consumer) *emulatedConsumer {
-	c := &emulatedConsumer{Consumer: consumer, stream: s, wake: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
-	c.cursor, c.log.apply = s.steady.Cursors[consumer.Audience], c.apply
-	c.log.encode = func(op consumerOp) []byte {
-		if op.ack {
-			return natsfs.AckEntry(op.Delivery)
-		}
-		return natsfs.DeliveryEntry(op.Delivery)
+	c := &emulatedConsumer{
+		Consumer: consumer,
+		stream:   s,
+		wake:     make(chan struct{}, 1),
+		ackDue:   make(chan struct{}, 1),
+		cursor:   s.steady.Cursors[consumer.Audience],
 	}
+	c.log.encode = consumerOp.raftEntry
+	c.log.apply = c.apply
 	return c
 }
 
-// open creates the consumer's state and Raft group, if they are on disk, and starts reading.
-func (c *emulatedConsumer) open(ctx context.Context) (err error) {
-	s := c.stream
-	if c.Config.Durable() {
-		if c.state, err = s.store.OpenConsumer(c.Name, c.Config.AckPolicy != workload.AckNone); err != nil {
-			return err
-		}
+// raftEntry returns the Raft entry of op.
+func (op consumerOp) raftEntry() []byte {
+	if op.ack {
+		return natsfs.AckEntry(op.Delivery)
 	}
-	if c.state != nil && s.Group.Replicates(c.Config) {
-		c.log.snapshot = c.state.Snapshot
-		c.log.group, err = s.server.StartSoloGroup(ctx, "C-"+c.Name, natsfs.ConsumerSnapshots, &c.log, s.check)
+	return natsfs.DeliveryEntry(op.Delivery)
+}
+
+// open opens the consumer's files, and starts the goroutines that deliver and acknowledge its messages.
+func (c *emulatedConsumer) open(ctx context.Context) error {
+	if err := c.openState(ctx); err != nil {
+		return err
+	}
+	s := c.stream
+	reader := s.store.NewReader(c.Filter)
+	next := reader.Next
+	if c.readsOldMessages() {
+		start, err := c.seekToCursor(reader)
 		if err != nil {
 			return err
 		}
+		next = func() (uint64, time.Time, error) { return c.nextOldMessage(reader, start) }
+		go c.notifyWhenDue()
 	}
-	reader := s.store.NewReader(c.Filter)
-	next := reader.Next
-	if c.cursor.Rate > 0 {
-		if next, err = c.behind(reader); err != nil {
-			return err
-		}
-	}
-	go func() { s.check(c.read(next)) }()
-	go func() { s.check(c.sendAcks()) }()
+	go func() { s.failOn(c.deliverMessages(next)) }()
+	go func() { s.failOn(c.sendAcks()) }()
 	return nil
 }
 
-// nextFunc returns the next message of a consumer, like natsfs.Reader.Next.
-type nextFunc func() (seq uint64, stored time.Time, err error)
+// openState creates the state file of a durable consumer, and its Raft group if it is replicated.
+func (c *emulatedConsumer) openState(ctx context.Context) error {
+	if !c.Config.Durable() {
+		return nil
+	}
+	s := c.stream
+	var err error
+	c.state, err = s.store.OpenConsumer(c.Name, c.sendsAcks())
+	if err != nil {
+		return err
+	}
+	if !s.Group.Replicates(c.Config) {
+		return nil
+	}
+	c.log.snapshot = c.state.Snapshot
+	c.log.raft, err = s.server.StartSoloGroup(ctx, "C-"+c.Name, natsfs.ConsumerSnapshots, &c.log, s.failOn)
+	return err
+}
 
-// behind moves reader to the consumer's cursor and loads that block. The result yields old messages at the
-// cursor's rate, with the time at which each is due in place of that at which it was stored.
-func (c *emulatedConsumer) behind(reader *natsfs.Reader) (nextFunc, error) {
-	s, start := c.stream, max(1, min(c.cursor.Start, c.stream.prefilled))
-	if _, err := s.store.LoadMsg(start); err != nil {
-		return nil, err
+func (c *emulatedConsumer) sendsAcks() bool        { return c.Config.AckPolicy != workload.AckNone }
+func (c *emulatedConsumer) readsOldMessages() bool { return c.cursor.Rate > 0 }
+func (c *emulatedConsumer) replays() bool          { return c.cursor.Span > 0 }
+
+// seekToCursor moves reader to the start of the consumer's cursor, loads the block there, and returns the
+// sequence.
+func (c *emulatedConsumer) seekToCursor(reader *natsfs.Reader) (uint64, error) {
+	start := min(c.cursor.Start, c.stream.lastPrefilled) // the prefill may have ended early
+	start = max(start, 1)
+	if _, err := c.stream.store.LoadMsg(start); err != nil {
+		return 0, err
 	}
 	reader.Seek(start)
-	go func() {
-		for c.awaitStart() && sleep(s.failure, max(publishTick, time.Until(c.nextDue()))) == nil {
-			c.notify()
-		}
-	}()
-	return func() (uint64, time.Time, error) {
-		due, from := c.nextDue(), reader.Position()
-		if time.Now().Before(due) {
-			return 0, due, nil
-		}
-		if span := uint64(c.cursor.Span); span > 0 && from >= start+uint64(s.stored.Load())+span {
-			from -= span
-			reader.Seek(from)
-		}
-		seq, _, err := reader.Next()
-		c.passed.Add(int64(reader.Position() - from))
-		if seq == 0 && c.cursor.Span > 0 { // it has read all of a stream that is shorter than its span
-			reader.Seek(s.store.State().FirstSeq)
-			c.notify()
-		}
-		return seq, due, err
-	}, nil
+	return start, nil
 }
 
-// awaitStart waits for the start of the load, and returns false once the replay is closed.
-func (c *emulatedConsumer) awaitStart() bool {
-	return !c.stream.isClosed() && c.awaitSignal(c.stream.started)
+// nextOldMessage is the nextMessageFunc of a consumer that reads old messages from the sequence start on, at
+// the rate of its cursor. In place of the time at which a message was stored, it returns when the message was
+// due, so that the backlog shows how late the consumer is and not how old its messages are.
+func (c *emulatedConsumer) nextOldMessage(reader *natsfs.Reader, start uint64) (uint64, time.Time, error) {
+	s := c.stream
+	due := c.nextOldMessageDue()
+	position := reader.Position()
+	if time.Now().Before(due) {
+		return 0, due, nil
+	}
+	if c.replays() {
+		// A replay must not catch up with the cached messages. Whenever it has gained its span on the
+		// publishers, it goes back by that span.
+		span := uint64(c.cursor.Span)
+		positionAtPublishRate := start + uint64(s.stored.Load())
+		if position >= positionAtPublishRate+span {
+			position -= span
+			reader.Seek(position)
+		}
+	}
+	seq, _, err := reader.Next()
+	c.passed.Add(int64(reader.Position() - position))
+	if seq == 0 && c.replays() { // the stream is shorter than the span, so the replay starts over
+		reader.Seek(s.store.State().FirstSeq)
+		c.notify()
+	}
+	return seq, due, err
 }
 
-// nextDue returns when a consumer of old messages is to move on.
-func (c *emulatedConsumer) nextDue() time.Time {
+// nextOldMessageDue returns when a consumer of old messages is due to read the next one.
+func (c *emulatedConsumer) nextOldMessageDue() time.Time {
 	return c.stream.start.Add(timeFor(c.passed.Load(), c.cursor.Rate))
 }
 
-// notify wakes the reader.
+// notifyWhenDue wakes a consumer of old messages whenever its next message is due, but at most once per
+// publishTick. It runs from the start of the load until the emulator fails or is closed.
+func (c *emulatedConsumer) notifyWhenDue() {
+	s := c.stream
+	for !s.isClosed() && c.awaitSignal(s.started) {
+		wait := max(publishTick, time.Until(c.nextOldMessageDue()))
+		if sleep(s.failure, wait) != nil {
+			return
+		}
+		c.notify()
+	}
+}
+
+// notify wakes deliverMessages.
 func (c *emulatedConsumer) notify() { signal(c.wake) }
 
-// signal puts a value into a channel of capacity 1, unless it has one.
+// signal puts a value into a channel of capacity 1, unless the channel is already full.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -138,7 +177,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// awaitSignal waits for a signal, and returns false once the replay is closed.
+// awaitSignal waits for a signal and returns true. It returns false if the emulator is closed first.
 func (c *emulatedConsumer) awaitSignal(signals <-chan struct{}) bool {
 	select {
 	case <-signals:
@@ -148,30 +187,23 @@ func (c *emulatedConsumer) awaitSignal(signals <-chan struct{}) bool {
 	}
 }
 
-// read delivers messages whenever there are some.
-func (c *emulatedConsumer) read(next nextFunc) error {
+// nextMessageFunc returns the next message of a consumer, like natsfs.Reader.Next. seq is 0 if there is none.
+type nextMessageFunc func() (seq uint64, stored time.Time, err error)
+
+// deliverMessages delivers the available messages each time that the consumer is woken, with at most
+// MaxAckPending pending at once. It runs until the emulator is closed.
+func (c *emulatedConsumer) deliverMessages(next nextMessageFunc) error {
 	var delivered uint64
 	for c.awaitSignal(c.wake) {
 		c.mu.Lock()
 		limit := natsfs.MaxAckPending - c.pending
 		c.mu.Unlock()
-		var ops []consumerOp
-		for len(ops) < limit {
-			seq, stored, err := next()
-			if err != nil {
-				return err
-			}
-			if seq == 0 {
-				break
-			}
-			delivered++
-			delivery := natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}
-			if c.cursor.Span > 0 { // a replay goes back, which a consumer's state cannot
-				delivery.StreamSeq = delivered
-			}
-			ops = append(ops, consumerOp{Delivery: delivery})
+		ops, err := c.readDeliveries(next, delivered, limit)
+		if err != nil {
+			return err
 		}
-		if len(ops) == limit { // there may be more
+		delivered += uint64(len(ops))
+		if len(ops) == limit { // more messages may be waiting, so try again once acks have had time to arrive
 			time.Sleep(ackDelay)
 			c.notify()
 		}
@@ -180,7 +212,7 @@ func (c *emulatedConsumer) read(next nextFunc) error {
 		}
 		c.mu.Lock()
 		if c.pending == 0 {
-			c.oldest = ops[0].Stored
+			c.oldestPending = ops[0].Stored
 		}
 		c.pending += len(ops)
 		c.mu.Unlock()
@@ -191,13 +223,35 @@ func (c *emulatedConsumer) read(next nextFunc) error {
 	return nil
 }
 
-// sendAcks acknowledges the deliveries.
+// readDeliveries reads up to limit messages and returns their deliveries. delivered is the number of earlier
+// deliveries.
+func (c *emulatedConsumer) readDeliveries(next nextMessageFunc, delivered uint64, limit int) ([]consumerOp, error) {
+	var ops []consumerOp
+	for len(ops) < limit {
+		seq, stored, err := next()
+		if err != nil {
+			return nil, err
+		}
+		if seq == 0 {
+			break
+		}
+		delivered++
+		delivery := natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}
+		if c.replays() { // a replay goes back in the stream, but a consumer's state can only advance
+			delivery.StreamSeq = delivered
+		}
+		ops = append(ops, consumerOp{Delivery: delivery})
+	}
+	return ops, nil
+}
+
+// sendAcks is the client: it acknowledges the deliveries after ackDelay, until the emulator is closed.
 func (c *emulatedConsumer) sendAcks() error {
 	for c.awaitSignal(c.ackDue) {
 		time.Sleep(ackDelay)
 		c.mu.Lock()
-		acks := c.unacked
-		c.unacked = nil
+		acks := c.unsentAcks
+		c.unsentAcks = nil
 		c.mu.Unlock()
 		if err := c.log.submit(acks...); err != nil {
 			return err
@@ -206,54 +260,76 @@ func (c *emulatedConsumer) sendAcks() error {
 	return nil
 }
 
-// apply records op in the state, and then schedules the ack or releases the message.
+// apply records op in the consumer's state. A delivery is complete with its ack, or at once if the consumer
+// sends no acks.
 func (c *emulatedConsumer) apply(op consumerOp) error {
 	if err := c.updateState(op); err != nil {
 		return fmt.Errorf("update the state of a consumer: %w", err)
 	}
-	needsAck := !op.ack && c.Config.AckPolicy != workload.AckNone
-	if needsAck {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.unacked = append(c.unacked, consumerOp{op.Delivery, true}); len(c.unacked) == 1 {
-			signal(c.ackDue)
-		}
+	if !op.ack && c.sendsAcks() {
+		c.scheduleAck(op.Delivery)
 		return nil
 	}
-	err := c.stream.release(op.StreamSeq)
+	return c.completeDelivery(op.Delivery)
+}
+
+// scheduleAck hands a delivery to sendAcks.
+func (c *emulatedConsumer) scheduleAck(delivery natsfs.Delivery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pending, c.oldest = c.pending-1, op.Stored
+	c.unsentAcks = append(c.unsentAcks, consumerOp{Delivery: delivery, ack: true})
+	if len(c.unsentAcks) == 1 {
+		signal(c.ackDue)
+	}
+}
+
+// completeDelivery tells the stream that the consumer is done with a message, which is then no longer pending.
+func (c *emulatedConsumer) completeDelivery(delivery natsfs.Delivery) error {
+	err := c.stream.acknowledge(delivery.StreamSeq)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pending--
+	c.oldestPending = delivery.Stored // deliveries complete in order, so the next one is no older
 	return err
 }
 
-// updateState records op in the state on disk, if there is one, and counts the write that this asks
-// for. A slow volume makes fewer, because nats-server then coalesces more updates.
+// updateState records op in the state file, if the consumer has one.
 func (c *emulatedConsumer) updateState(op consumerOp) error {
 	if c.state == nil {
 		return nil
 	}
-	c.mu.Lock()
-	if now := time.Now(); now.After(c.lastWrite) {
-		c.lastWrite = now.Add(max(0, natsfs.StateWriteInterval-now.Sub(c.lastWrite)))
-		c.stream.group.stateWrites.Add(1)
-	}
-	c.mu.Unlock()
+	c.countStateWrite()
 	if op.ack {
 		return c.state.Ack(op.Delivery)
 	}
 	return c.state.Deliver(op.Delivery)
 }
 
-// backlog returns the age of the oldest delivery that is due and not done.
-func (c *emulatedConsumer) backlog(now time.Time) (age time.Duration) {
-	if c.cursor.Rate > 0 {
-		age = max(0, now.Sub(c.nextDue()))
+// countStateWrite counts the write that an update of the state causes on a fast volume. nats-server writes the
+// state at most once per StateWriteInterval, so an update shares a write that is already scheduled. The real
+// writes are not counted, because a slow volume would lower the demand by coalescing more updates.
+func (c *emulatedConsumer) countStateWrite() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	if !now.After(c.lastStateWrite) {
+		return
+	}
+	delay := max(0, natsfs.StateWriteInterval-now.Sub(c.lastStateWrite))
+	c.lastStateWrite = now.Add(delay)
+	c.stream.group.stateWrites.Add(1)
+}
+
+// backlog returns the age of the oldest delivery that is due but not complete.
+func (c *emulatedConsumer) backlog(now time.Time) time.Duration {
+	var age time.Duration
+	if c.readsOldMessages() {
+		age = max(0, now.Sub(c.nextOldMessageDue()))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pending > 0 {
-		age = max(age, now.Sub(c.oldest))
+		age = max(age, now.Sub(c.oldestPending))
 	}
 	return age
 }

@@ -18,81 +18,113 @@ const (
 	stagedBatchFsyncs = 5 // an atomic batch with one replica creates and syncs a store
 )
 
+// The cost of the file system's journal, for which the kernel charges no process. The sizes are those of ext4.
+// There is at most one commit per fsync, besides the periodic commits.
+const (
+	commitWrites     = 2
+	commitBytes      = 20 << 10        // typically
+	maxCommitBytes   = 2 * commitBytes // the most that was observed
+	commitsPerSecond = 1               // periodic
+)
+
 const (
 	// smallWriteBytes is what a small write costs on a device: one block of the file system.
 	smallWriteBytes = 4096
-	// The kernel charges no process for the file system's journal. On ext4, a commit took commitWrites and typically
-	// commitBytes, or up to twice as many. There is one per fsync at most, and a periodic one.
-	commitWrites, commitBytes, commitsPerSecond = 2, 20 << 10, 1
-	// foreignWrites is the multiple of the workload's own writes beyond which the device has another user.
-	foreignWrites = 1.25
+	// foreignWriteFactor is the multiple of the workload's own writes beyond which the device must have
+	// another user.
+	foreignWriteFactor = 1.25
 )
 
-// ioCounts are cumulative counts of a round.
+// ioCounts are the counts of a round from the start of its load until a point in time.
 type ioCounts struct {
 	seconds float64
+
 	// Counted by the device, for all programs.
-	deviceWrites, deviceBytes float64
-	// Counted by the kernel for this process. dirtied excludes what was deleted before it was written back.
-	dirtied, read float64
-	// Counted by the replay. stateWrites save a consumer's state without an fsync.
-	messages, stateWrites, fsyncs, streamBytes, logBytes, randomReadBytes float64
+	deviceWrites float64
+	deviceBytes  float64 // written
+
+	// Counted by the kernel, for this process.
+	dirtiedBytes float64 // without those that were deleted before their writeback
+	readBytes    float64
+
+	// Counted by the emulator.
+	messages        float64
+	stateWrites     float64 // of consumers' states, without an fsync
+	fsyncs          float64
+	streamBytes     float64 // appended to streams
+	logBytes        float64 // appended to Raft logs
+	randomReadBytes float64 // of the cold blocks that gets and puts loaded
 }
 
-// demandMeter measures the I/O of a workloadRound. No figure exceeds what this process can have caused, so the I/O
-// of other programs is not counted.
+// demandMeter measures the I/O of a workloadRound. It caps each value at what this process can have caused, so
+// that the I/O of other programs is not counted.
 type demandMeter struct {
-	round    *workloadRound
-	device   *sampling.Sampler
-	before   linux.StorageIO
-	interval time.Duration
-	samples  []ioCounts // one per interval, and one at each end of the round
+	round         *workloadRound
+	device        *sampling.Sampler
+	processBefore linux.StorageIO // the kernel's counters before the load
+	interval      time.Duration
+	samples       []ioCounts // one per interval, and one at each end of the round
 }
 
-// startDemandMeter is called just before the load starts.
-func startDemandMeter(w *workloadRound, device string) *demandMeter {
+// startDemandMeter starts counting the I/O of a round. It must be called just before the load starts.
+func startDemandMeter(round *workloadRound, device string) *demandMeter {
 	const samplesPerRound = 40
 	return &demandMeter{
-		round: w, device: sampling.StartSampler(device), before: linux.Host.StorageIO(), samples: []ioCounts{{}},
-		interval: max(w.duration/samplesPerRound, sampleInterval),
+		round:         round,
+		device:        sampling.StartSampler(device),
+		processBefore: linux.Host.StorageIO(),
+		interval:      max(round.duration/samplesPerRound, sampleInterval),
+		samples:       []ioCounts{{}},
 	}
 }
 
+// lastSample returns the most recent counts.
+func (m *demandMeter) lastSample() ioCounts { return m.samples[len(m.samples)-1] }
+
 // sampleIfDue takes a sample once per interval.
 func (m *demandMeter) sampleIfDue(now time.Time) {
-	if now.Sub(m.round.start) >= time.Duration(len(m.samples))*m.interval {
+	nextDue := time.Duration(len(m.samples)) * m.interval
+	if now.Sub(m.round.start) >= nextDue {
 		m.sample(now)
 	}
 }
 
 // sample appends the counts since the start of the load.
 func (m *demandMeter) sample(now time.Time) {
-	r, last, own := m.round.emulator, m.samples[len(m.samples)-1], linux.Host.StorageIO()
-	c := ioCounts{
-		seconds: now.Sub(r.start).Seconds(), fsyncs: float64(m.round.syncFsyncs.Load()),
-		deviceWrites: last.deviceWrites, deviceBytes: last.deviceBytes,
-		dirtied: float64(own.Dirtied - own.Canceled - m.before.Dirtied + m.before.Canceled),
-		read:    float64(own.Read - m.before.Read),
+	previous := m.lastSample()
+	process := linux.Host.StorageIO()
+	dirtied := process.Dirtied - m.processBefore.Dirtied
+	canceled := process.Canceled - m.processBefore.Canceled
+	counts := ioCounts{
+		seconds:      now.Sub(m.round.start).Seconds(),
+		deviceWrites: previous.deviceWrites,
+		deviceBytes:  previous.deviceBytes,
+		dirtiedBytes: float64(dirtied - canceled),
+		readBytes:    float64(process.Read - m.processBefore.Read),
+		fsyncs:       float64(m.round.syncFsyncs.Load()),
 	}
 	if lap, _ := m.device.Lap(); lap.Device != nil {
-		c.deviceWrites += float64(lap.Device.Writes)
-		c.deviceBytes += float64(lap.Device.WrittenBytes)
+		counts.deviceWrites += float64(lap.Device.Writes)
+		counts.deviceBytes += float64(lap.Device.WrittenBytes)
 	}
-	for _, g := range r.groups {
-		c.add(r.workload.Server, g)
+	for _, g := range m.round.groups {
+		counts.addGroup(m.round.workload.Server, g)
 	}
-	if float64(own.Dirtied-m.before.Dirtied) < c.streamBytes/2 { // the kernel does not count them, as on FUSE
-		c.dirtied = c.streamBytes + c.logBytes + (c.stateWrites+c.fsyncs)*smallWriteBytes
+	// On some file systems, such as FUSE, the kernel misses the writes. The emulator's counts replace them.
+	if float64(dirtied) < counts.streamBytes/2 {
+		smallWrites := counts.stateWrites + counts.fsyncs
+		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + smallWrites*smallWriteBytes
 	}
-	m.samples = append(m.samples, c)
+	m.samples = append(m.samples, counts)
 }
 
-// add adds what the stores of a group have been asked for.
-func (c *ioCounts) add(server workload.Server, g *emulatedGroup) {
-	var appends float64
+// addGroup adds the I/O that the stores and Raft logs of g have been asked for so far.
+func (c *ioCounts) addGroup(server workload.Server, g *emulatedGroup) {
+	var logAppends float64
 	for _, raft := range raftGroups(g.streams) {
 		stats := raft.Stats()
-		appends, c.logBytes = appends+float64(stats.Appends), c.logBytes+float64(stats.Bytes)
+		logAppends += float64(stats.Appends)
+		c.logBytes += float64(stats.Bytes)
 		c.fsyncs += float64(stats.Snapshots) * atomicWriteFsyncs
 	}
 	for _, s := range g.streams {
@@ -101,97 +133,77 @@ func (c *ioCounts) add(server workload.Server, g *emulatedGroup) {
 	c.fsyncs += float64(g.fsyncs.Load())
 	c.randomReadBytes += float64(g.random.getBytes.Load() + g.random.putBytes.Load())
 	c.streamBytes += float64(g.storedBytes.Load())
-	if stateWrites := float64(g.stateWrites.Load()); server.WaitsForFsync(g.StreamGroup) {
-		c.fsyncs += appends + stateWrites*atomicWriteFsyncs
+	stateWrites := float64(g.stateWrites.Load())
+	if server.WaitsForFsync(g.StreamGroup) {
+		c.fsyncs += logAppends + stateWrites*atomicWriteFsyncs
 	} else {
 		c.stateWrites += stateWrites
 	}
 }
 
-// dataBytes returns the bytes of files that reach the volume. The Raft logs start empty, so it leaves out what they
-// hold at the end, if a snapshot will delete that before it is written back.
-func (m *demandMeter) dataBytes(total ioCounts) float64 {
-	bytes, server := total.dirtied, m.round.workload.Server
-	for _, s := range m.round.streams {
-		if s.log.group == nil || server.LogReachesDisk(s.Group) {
-			continue
-		}
-		stats := s.log.group.Stats()
-		bytes -= float64(stats.Bytes - stats.Compacted)
-	}
-	return max(bytes, (total.stateWrites+total.fsyncs)*smallWriteBytes/2)
-}
-
-// sequentialReadBytes returns the bytes that limits and consumers read from the volume. Blocks are loaded whole, and
-// a run has few of them, so the part of each that has not been used yet does not count.
-func (m *demandMeter) sequentialReadBytes(total ioCounts) float64 {
-	var used, ahead int64
-	for _, s := range m.round.streams {
-		passed, loaded := s.coldBytes()
-		used, ahead = used+passed, ahead+loaded
-	}
-	return max(float64(used), total.read-total.randomReadBytes-float64(ahead))
-}
-
-// measurements returns the demand of the whole workload. It is scaled up if only a fraction ran, and
-// if the volume did not keep up.
+// measurements returns the demand of the whole workload, or nil if no message was stored. The demand is scaled
+// up if only a fraction of the workload ran, and if the volume did not keep up.
 func (m *demandMeter) measurements() []measure.Measurement {
-	w, total := m.round, m.samples[len(m.samples)-1]
+	total := m.lastSample()
 	if total.messages == 0 {
 		return nil
 	}
-	shortfall := 1.0
-	for _, backlog := range w.backlogs {
-		if backlog.final() > sampleInterval.Seconds() {
-			shortfall = max(1, w.workload.Rate()*total.seconds/total.messages)
-		}
+	shortfall := m.shortfall(total)
+	// demand turns a count of the round into the rate of the whole workload.
+	demand := func(metric metrics.Metric, count float64) measure.Measurement {
+		rate := m.atFullRate(metric, count/total.seconds, shortfall)
+		return measure.Value(metric, rate/m.round.share)
 	}
-	demand := func(metric metrics.Metric, count float64, over func(ioCounts) float64) measure.Measurement {
-		measured := measure.Value(metric, m.atFullRate(metric, count/total.seconds, shortfall)/w.share)
-		if over != nil {
-			measured.Series = m.series(over)
-		}
-		return measured
+	own := m.estimateWrites(total, shortfall)
+	randomReads := m.randomReadThroughput()
+
+	reads := demand(metrics.DemandReadThroughput, m.sequentialReadBytes(total))
+	*reads.Value += randomReads
+	reads.Series = m.series(func(c ioCounts) float64 { return c.readBytes })
+	measured := []measure.Measurement{
+		demand(metrics.DemandProcessIOPS, own.maxWrites),
+		reads,
+		demand(metrics.DemandFsyncs, total.fsyncs),
+	}
+	if len(m.round.groupsWithRandomReads()) > 0 {
+		measured = append(measured, measure.Value(metrics.DemandRandomReads, randomReads))
 	}
 
-	// More messages do not make a consumer write its state more often than once per interval.
-	consumers := float64(workload.Sum(w.workload, workload.StreamGroup.DurableConsumers))
-	stateWrites := min(total.stateWrites, consumers/natsfs.StateWriteInterval.Seconds()*total.seconds/shortfall)
-	data, commits := m.dataBytes(total), total.fsyncs+commitsPerSecond*total.seconds
-	largeWrites := data / workload.RequestSize
-	requested := stateWrites + total.fsyncs + commits*commitWrites + largeWrites
-	reads := demand(metrics.DemandReadThroughput, m.sequentialReadBytes(total), func(c ioCounts) float64 { return c.read })
-	var randomReads float64
-	for _, g := range w.groups {
-		randomReads += g.randomReadDemand() / w.share
+	if !m.deviceCountsOnlyUs(total, own) {
+		throughput := demand(metrics.DemandWriteThroughput, own.typicalBytes)
+		throughput.Series = m.series(func(c ioCounts) float64 { return c.dirtiedBytes })
+		return append(measured, throughput)
 	}
-	*reads.Value += randomReads
-	all := []measure.Measurement{
-		demand(metrics.DemandProcessIOPS, requested, nil), reads, demand(metrics.DemandFsyncs, total.fsyncs, nil),
-	}
-	if len(w.withRandomReads()) > 0 {
-		all = append(all, measure.Value(metrics.DemandRandomReads, randomReads))
-	}
-	if !m.deviceCountsOnlyUs(total, requested, data+2*commits*commitBytes) {
-		dirtied := func(c ioCounts) float64 { return c.dirtied }
-		return append(all, demand(metrics.DemandWriteThroughput, data+commits*commitBytes, dirtied))
-	}
-	// The device shows how many fsyncs shared a commit, and how many writes the file system saved.
-	written := min(max(total.deviceBytes, data), data+2*commits*commitBytes)
-	writes := min(max(total.deviceWrites, largeWrites), requested)
-	return append(all,
-		demand(metrics.DemandWriteThroughput, written, func(c ioCounts) float64 { return c.deviceBytes }),
-		demand(metrics.DemandDeviceIOPS, writes, func(c ioCounts) float64 { return c.deviceWrites }))
+	// Within the estimated range, the device shows how many fsyncs shared a commit, and how many writes the
+	// file system saved.
+	throughput := demand(metrics.DemandWriteThroughput, own.clampBytes(total.deviceBytes))
+	throughput.Series = m.series(func(c ioCounts) float64 { return c.deviceBytes })
+	iops := demand(metrics.DemandDeviceIOPS, own.clampWrites(total.deviceWrites))
+	iops.Series = m.series(func(c ioCounts) float64 { return c.deviceWrites })
+	return append(measured, throughput, iops)
 }
 
-// atFullRate scales a measured rate up by the factor by which the streams fell short of their message rate.
+// shortfall returns the factor by which the streams fell short of their message rate. It is 1 unless a group
+// ended the round with a lasting backlog.
+func (m *demandMeter) shortfall(total ioCounts) float64 {
+	for _, backlog := range m.round.backlogs {
+		if backlog.final() > sampleInterval.Seconds() {
+			scheduled := m.round.workload.Rate() * total.seconds
+			return max(1, scheduled/total.messages)
+		}
+	}
+	return 1
+}
+
+// atFullRate returns what a measured rate would have been if the streams had kept up: the rate times shortfall.
 //
-// Random reads can all but stop a stream while its Raft log and the other streams go on. The factor would then
-// multiply their I/O too, so the demand formula limits the result.
+// Random reads can almost stop one stream while its Raft log and the other streams go on, and shortfall would
+// multiply their I/O too. With random reads, the rate is therefore not scaled beyond the demand formula.
 func (m *demandMeter) atFullRate(metric metrics.Metric, rate, shortfall float64) float64 {
 	w := m.round.workload
+	scaled := rate * shortfall
 	if !w.HasRandomReads() {
-		return rate * shortfall
+		return scaled
 	}
 	formula := w.Demand()
 	limits := map[metrics.Metric]float64{
@@ -201,67 +213,159 @@ func (m *demandMeter) atFullRate(metric metrics.Metric, rate, shortfall float64)
 		metrics.DemandReadThroughput:  formula.ReadThroughput - formula.RandomReads,
 		metrics.DemandFsyncs:          formula.Fsyncs,
 	}
-	return max(rate, min(rate*shortfall, limits[metric]))
+	limited := min(scaled, limits[metric])
+	return max(rate, limited)
 }
 
-// deviceCountsOnlyUs reports whether the device is visible, and did not do much more than the writes and bytes that
-// the round can have caused. It may also have written what was dirty at the start.
-func (m *demandMeter) deviceCountsOnlyUs(total ioCounts, writes, bytes float64) bool {
-	dirty := 0.0
+// writeEstimate is the range of the device writes that this process can have caused in a round.
+type writeEstimate struct {
+	minWrites    float64 // for the file data alone, in requests of workload.RequestSize
+	maxWrites    float64 // plus every state write, fsync and journal commit
+	minBytes     float64 // the file data alone
+	typicalBytes float64 // plus journal commits of the typical size
+	maxBytes     float64 // plus journal commits of the largest size
+}
+
+// clampWrites returns the number of writes in the range of w that is closest to writes.
+func (w writeEstimate) clampWrites(writes float64) float64 {
+	writes = max(writes, w.minWrites)
+	return min(writes, w.maxWrites)
+}
+
+// clampBytes returns the number of bytes in the range of w that is closest to bytes.
+func (w writeEstimate) clampBytes(bytes float64) float64 {
+	bytes = max(bytes, w.minBytes)
+	return min(bytes, w.maxBytes)
+}
+
+// estimateWrites estimates the round's device writes from the counts of the kernel and the emulator alone.
+func (m *demandMeter) estimateWrites(total ioCounts, shortfall float64) writeEstimate {
+	// More messages do not make a consumer write its state more often than once per interval. The limit is
+	// divided by shortfall because atFullRate multiplies by it.
+	consumers := float64(workload.Sum(m.round.workload, workload.StreamGroup.DurableConsumers))
+	maxStateWriteRate := consumers / natsfs.StateWriteInterval.Seconds()
+	stateWrites := min(total.stateWrites, maxStateWriteRate*total.seconds/shortfall)
+
+	dataBytes := m.dataBytes(total)
+	dataWrites := dataBytes / workload.RequestSize
+	commits := total.fsyncs + commitsPerSecond*total.seconds
+	return writeEstimate{
+		minWrites:    dataWrites,
+		maxWrites:    stateWrites + total.fsyncs + commits*commitWrites + dataWrites,
+		minBytes:     dataBytes,
+		typicalBytes: dataBytes + commits*commitBytes,
+		maxBytes:     dataBytes + commits*maxCommitBytes,
+	}
+}
+
+// dataBytes returns the bytes of file data that reach the volume.
+func (m *demandMeter) dataBytes(total ioCounts) float64 {
+	bytes := total.dirtiedBytes
+	// The entries that a Raft log holds at the end of the round count as dirtied, since the log started empty.
+	// They never reach the volume if the next snapshot deletes them before their writeback.
 	for _, s := range m.round.streams {
-		dirty += float64(s.steady.Dirty * s.RecordSize())
-	}
-	fewWrites := total.deviceWrites <= foreignWrites*(writes+dirty/workload.RequestSize)
-	return total.deviceWrites > 0 && fewWrites && total.deviceBytes <= foreignWrites*(bytes+dirty)
-}
-
-// series returns a count per second in each interval, for the part of the workload that ran.
-func (m *demandMeter) series(count func(ioCounts) float64) *measure.Series {
-	series := &measure.Series{Interval: m.interval.Seconds(), Values: []float64{}}
-	for i, s := range m.samples[1:] {
-		if span := s.seconds - m.samples[i].seconds; span >= series.Interval/2 { // the last one may be short
-			series.Values = append(series.Values, max(0, count(s)-count(m.samples[i]))/span)
+		if s.log.raft == nil || m.round.workload.Server.LogReachesDisk(s.Group) {
+			continue
 		}
+		stats := s.log.raft.Stats()
+		bytes -= float64(stats.Bytes - stats.Compacted)
 	}
-	return series
+	// The small writes count for at least half a file system block each.
+	smallWrites := total.stateWrites + total.fsyncs
+	return max(bytes, smallWrites*smallWriteBytes/2)
 }
 
-// coldBytes returns the bytes of cold blocks that the stream's limit and its consumers have moved through, and
-// the most that they can have loaded beyond that, since they load whole blocks.
-func (s *emulatedStream) coldBytes() (passed, ahead int64) {
+// deviceCountsOnlyUs reports whether the device has statistics, and wrote little more than this process can
+// have caused. That includes the prefilled messages that were still dirty at the start.
+func (m *demandMeter) deviceCountsOnlyUs(total ioCounts, own writeEstimate) bool {
+	var dirtyBytes float64
+	for _, s := range m.round.streams {
+		dirtyBytes += float64(s.steady.Dirty * s.RecordSize())
+	}
+	writeLimit := foreignWriteFactor * (own.maxWrites + dirtyBytes/workload.RequestSize)
+	byteLimit := foreignWriteFactor * (own.maxBytes + dirtyBytes)
+	return total.deviceWrites > 0 && total.deviceWrites <= writeLimit && total.deviceBytes <= byteLimit
+}
+
+// sequentialReadBytes returns the bytes that retention and consumers read from the volume. They load whole
+// blocks, and a round has few such loads, so the unused rest of a loaded block does not count.
+func (m *demandMeter) sequentialReadBytes(total ioCounts) float64 {
+	var passed, readAhead int64
+	for _, s := range m.round.streams {
+		streamPassed, streamReadAhead := s.coldBytes()
+		passed += streamPassed
+		readAhead += streamReadAhead
+	}
+	countedByKernel := total.readBytes - total.randomReadBytes - float64(readAhead)
+	return max(float64(passed), countedByKernel)
+}
+
+// coldBytes returns the bytes of cold blocks that the stream's readers have moved through, and the most that
+// they can have read ahead, which is one block each. The readers are retention, which loads the messages that
+// it deletes, and each consumer group that reads old messages.
+func (s *emulatedStream) coldBytes() (passed, readAhead int64) {
 	if !s.steady.Cold {
 		return 0, 0
 	}
 	var messages, readers int64
 	if s.steady.Limit > 0 {
+		// Each new message deletes an old one, unless it is erased itself.
 		stored := s.stored.Load()
-		messages, readers = stored-int64(float64(stored)*s.Group.EraseRate/s.Group.Rate), 1
+		erased := int64(float64(stored) * s.Group.EraseRate / s.Group.Rate)
+		messages += stored - erased
+		readers++
 	}
 	furthest := map[int]int64{} // by consumer group, whose members share the blocks
 	for _, c := range s.consumers {
-		if c.cursor.Rate > 0 {
+		if c.readsOldMessages() {
 			furthest[c.Audience] = max(furthest[c.Audience], c.passed.Load())
 		}
 	}
-	for _, n := range furthest {
-		messages, readers = messages+n, readers+1
+	for _, sequences := range furthest {
+		messages += sequences
+		readers++
 	}
 	return messages * s.RecordSize(), readers * s.blockSize
 }
 
-// randomReadDemand returns the bytes per second that the gets and puts of g read at their full rates: the bytes per
-// operation, times the rate. It therefore holds even if the volume did not keep up.
+// randomReadThroughput returns the bytes per second that the gets and puts of the whole workload read.
+func (m *demandMeter) randomReadThroughput() float64 {
+	var throughput float64
+	for _, g := range m.round.groups {
+		throughput += g.randomReadDemand() / m.round.share
+	}
+	return throughput
+}
+
+// randomReadDemand returns the bytes per second that the gets and puts of g read at their full rates. It
+// multiplies the measured bytes per operation by the workload's rate, so it holds even if the volume did not
+// keep up.
 func (g *emulatedGroup) randomReadDemand() float64 {
 	var answered, stored int64
 	for _, s := range g.streams {
 		answered += s.answered.Load()
 		stored += s.stored.Load()
 	}
-	// An unfinished operation has counted its bytes.
-	perOperation := func(bytes, operations int64) float64 {
-		return min(float64(bytes)/float64(max(1, operations)), float64(g.random.blocks.blockBytes))
+	bytesPerOperation := func(bytes, operations int64) float64 {
+		mean := float64(bytes) / float64(max(1, operations))
+		// An unfinished operation is in bytes but not in operations, so the mean can exceed a block.
+		return min(mean, float64(g.random.blocks.blockBytes))
 	}
-	gets := perOperation(g.random.getBytes.Load(), answered) * g.ServerGetRate()
-	puts := perOperation(g.random.putBytes.Load(), stored) * g.Rate
+	gets := bytesPerOperation(g.random.getBytes.Load(), answered) * g.ServerGetRate()
+	puts := bytesPerOperation(g.random.putBytes.Load(), stored) * g.Rate
 	return gets + puts
+}
+
+// series returns the increase per second of a count in each interval, for the part of the workload that ran.
+func (m *demandMeter) series(count func(ioCounts) float64) *measure.Series {
+	series := &measure.Series{Interval: m.interval.Seconds(), Values: []float64{}}
+	for i := 1; i < len(m.samples); i++ {
+		previous, current := m.samples[i-1], m.samples[i]
+		seconds := current.seconds - previous.seconds
+		if seconds >= series.Interval/2 { // the last interval may be too short to give a rate
+			increase := max(0, count(current)-count(previous))
+			series.Values = append(series.Values, increase/seconds)
+		}
+	}
+	return series
 }

@@ -20,7 +20,7 @@ func TestDemandAddsGroups(t *testing.T) {
 	}
 	var got ioCounts
 	for _, g := range []*emulatedGroup{groupWith(workload.PersistAsync, 0), groupWith("", 5)} {
-		got.add(server{SyncInterval: workload.SyncAlways}, g)
+		got.addGroup(server{SyncInterval: workload.SyncAlways}, g)
 	}
 	want := ioCounts{streamBytes: 2000, stateWrites: 10, fsyncs: 5 + 10*atomicWriteFsyncs}
 	if got != want {
@@ -31,7 +31,7 @@ func TestDemandAddsGroups(t *testing.T) {
 // The device's counters can move the demand only within what this process can have caused.
 func TestDemandExcludesOtherPrograms(t *testing.T) {
 	const seconds = 10
-	own := ioCounts{seconds: seconds, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtied: 100 * workload.RequestSize}
+	own := ioCounts{seconds: seconds, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 100 * workload.RequestSize}
 	demand := func(deviceWrites, deviceBytes float64) (iops, throughput float64) {
 		total := own
 		total.deviceWrites, total.deviceBytes = deviceWrites, deviceBytes
@@ -43,9 +43,9 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
 		"only the workload":     {4200, 27e6, 420, 2.7e6},
-		"another program":       {90_000, 900e6, 0, (own.dirtied + 50*commitBytes) / seconds},
-		"a few more writes":     {4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtied + 100*commitBytes) / seconds},
-		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtied / seconds},
+		"another program":       {90_000, 900e6, 0, (own.dirtiedBytes + 50*commitBytes) / seconds},
+		"a few more writes":     {4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtiedBytes + 100*commitBytes) / seconds},
+		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtiedBytes / seconds},
 	} {
 		if iops, throughput := demand(tt.writes, tt.bytes); iops != tt.wantIOPS || throughput != tt.wantThroughput {
 			t.Errorf("%s: %v IOPS and %v B/s, want %v and %v", name, iops, throughput, tt.wantIOPS, tt.wantThroughput)
@@ -56,7 +56,7 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 // A quarter of the workload has a quarter of its demand.
 func TestDemandIsScaledToWholeWorkload(t *testing.T) {
 	total := ioCounts{
-		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtied: 26e6, read: 1e7, deviceWrites: 4200, deviceBytes: 27e6,
+		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 26e6, readBytes: 1e7, deviceWrites: 4200, deviceBytes: 27e6,
 	}
 	demand := func(share float64) []measure.Measurement {
 		round := &workloadRound{emulator: &emulator{workload: OneGroup()}, share: share}
@@ -81,7 +81,7 @@ func TestDemandOfStreamBlockedByGets(t *testing.T) {
 		emulator: &emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
 	}
 	meter := &demandMeter{
-		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},
+		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtiedBytes: 6e6}},
 	}
 	rounds := measure.Rounds{{Measurements: meter.measurements()}}
 	if got, want := rounds.Readings(metrics.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {

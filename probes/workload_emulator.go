@@ -22,40 +22,50 @@ import (
 // consumers and, if they are replicated, a Raft group of one member for each. It does a server's
 // disk I/O for a fraction of the CPU time, because it has no clients, no network and no followers.
 //
-// The streams are in their steady state from the first message on: at their limits and out of phase, with their
-// old blocks on the disk only and their new ones being written back.
+// The streams are in their steady state from the first message on: at their limits and out of phase, with
+// their old blocks on the disk only and their new blocks being written back.
 type Emulation struct {
 	Workload workload.Workload
-	// Fraction is the share of the rates, streams, consumers and keys that runs; 0 is all. Fit sets it,
-	// and LimitedBy to the resource that is too small for more.
-	Fraction  float64
+	// Fraction is the share of the rates, streams, consumers and keys that runs; 0 means all. Fit sets it.
+	Fraction float64
+	// LimitedBy is the resource that is too small for a larger Fraction. Fit sets it.
 	LimitedBy measure.Resource
-	// Duration is that of a round, which Fit sets. A longer one reaches more blocks.
+	// Duration is the length of a round. A longer round reaches more blocks. Fit sets it.
 	Duration time.Duration
-	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and puts
-	// load. Fit sets it; 0 is the maximum.
+	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
+	// puts load; 0 means the maximum. Fit sets it.
 	SampleBytes int64
 	// BesideLiveData limits the rate at which the streams are filled.
 	BesideLiveData bool
 }
 
-// replay is a running Emulation.
+// emulator is a running Emulation. A message takes this path through it:
+//
+//	emulatedStream:    publish ──► opLog ──► apply ──► stream store ◄── serveGets
+//	                                                        │
+//	                          ┌─────────────────────────────┘
+//	                          ▼
+//	emulatedConsumer:  deliverMessages ──► opLog ──► apply ──► consumer state
+//	                                         ▲           │
+//	                                         └ sendAcks ◄┘
+//
+// An opLog goes through a Raft log if its stream or consumer is replicated. If acks remove messages, the last
+// ack of a message submits its removal to the opLog of the stream.
 type emulator struct {
 	workload workload.Workload // the part that runs
 	horizon  time.Duration     // see Emulation.horizon
-	dir      string
 	key      natsfs.Key
 	server   *natsfs.Server
 	groups   []*emulatedGroup
 	streams  []*emulatedStream // of all groups
 	cache    *measure.Cache    // of the blocks that must be cold at the start; nil if there are none
 
-	start    time.Time
+	start    time.Time     // of the load
 	started  chan struct{} // closed once start is set
 	stopLoad context.CancelFunc
 	counter  activity.Counter // of stored messages
-	clients  sync.WaitGroup
-	closed   chan struct{}
+	clients  sync.WaitGroup   // the goroutines that publish and get
+	closed   chan struct{}    // closed by close
 	// failure is done, with the error as its cause, once an operation has failed.
 	failure context.Context
 	fail    context.CancelCauseFunc
@@ -64,181 +74,191 @@ type emulator struct {
 // setupConcurrency lets streams and consumers share fsyncs while they are created.
 const setupConcurrency = 64
 
-// open creates the streams and consumers in dir. On an error it closes them.
-func (p Emulation) open(ctx context.Context, env *Env, dir string) (_ *emulator, err error) {
-	r := &emulator{
-		workload: p.running(), horizon: p.horizon(), dir: dir, key: natsfs.NewKey(), stopLoad: func() {},
-		started: make(chan struct{}), closed: make(chan struct{}), counter: env.Meter.Counter(activity.Messages, 1),
-	}
-	r.failure, r.fail = context.WithCancelCause(context.Background())
-	specs := p.randomReadSpecs()
-	for i, g := range r.workload.Streams {
-		r.groups = append(r.groups, &emulatedGroup{
-			StreamGroup: g, subject: r.workload.Subject(i), payload: newPayloadPool(g.Size),
-			latency: newSharedRecorder(g.Count, env.Duration),
-			random:  randomReads{randomReadSpec: specs[i]},
-		})
-		if g.GetRate > 0 {
-			r.groups[i].random.getLatency = newSharedRecorder(g.Count, env.Duration)
-		}
-	}
-	if r.server, err = startServer(ctx, r.workload.Server, dir, r.key); err != nil {
+// open starts a server in dir, and creates and fills its streams and consumers. It does not start the load.
+// After an error, the caller has nothing to close.
+func (p Emulation) open(ctx context.Context, env *Env, dir string) (*emulator, error) {
+	e := p.newEmulator(env)
+	server, err := startServer(ctx, e.workload.Server, dir, e.key)
+	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	timeoutCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout(r.workload), ErrAborted)
+	e.server = server
+
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout(e.workload), ErrAborted)
 	defer cancel()
 	fill := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
 	if p.BesideLiveData {
 		fill.rate = maxLiveBytesPerSecond
 	}
-	err = r.create(timeoutCtx, fill)
+	err = e.createAssets(timeoutCtx, fill)
 	switch {
 	case err == nil:
-		return r, nil
+		return e, nil
 	case timeoutCtx.Err() != nil: // stores are still being created, so they cannot be closed
 		return nil, joinErrors(context.Cause(ctx), ErrAborted)
 	}
-	return nil, joinErrors(withVolumeError(ctx, env.Dir, err), r.close(ctx))
+	return nil, joinErrors(withVolumeError(ctx, env.Dir, err), e.close(ctx))
 }
 
-// create creates and fills the streams, and then creates their consumers.
-func (r *emulator) create(ctx context.Context, fill *prefiller) error {
-	var consumers []*emulatedConsumer
-	for _, stream := range jsload.NewLayout(r.workload, streamPrefix, subjectPrefix).Streams {
-		s := newEmulatedStream(r, stream)
-		if r.workload.Server.SerialFsyncs(s.Group) > 0 {
-			s.busy = &busyClock{}
+// newEmulator returns an emulator that has its stream groups, but no server and no streams yet.
+func (p Emulation) newEmulator(env *Env) *emulator {
+	e := &emulator{
+		workload: p.running(),
+		horizon:  p.horizon(),
+		key:      natsfs.NewKey(),
+		started:  make(chan struct{}),
+		stopLoad: func() {},
+		counter:  env.Meter.Counter(activity.Messages, 1),
+		closed:   make(chan struct{}),
+	}
+	e.failure, e.fail = context.WithCancelCause(context.Background())
+	specs := p.randomReadSpecs()
+	for i, config := range e.workload.Streams {
+		g := &emulatedGroup{
+			StreamGroup:  config,
+			subject:      e.workload.Subject(i),
+			payloads:     newPayloadPool(config.Size),
+			storeLatency: newSharedRecorder(config.Count, env.Duration),
+			random:       randomReads{randomReadSpec: specs[i]},
 		}
-		r.streams, s.group.streams = append(r.streams, s), append(s.group.streams, s)
+		if g.GetRate > 0 {
+			g.random.getLatency = newSharedRecorder(g.Count, env.Duration)
+		}
+		e.groups = append(e.groups, g)
+	}
+	return e
+}
+
+// createAssets creates and fills the block samples and the streams, and then creates the consumers.
+func (e *emulator) createAssets(ctx context.Context, filler *prefiller) error {
+	var consumers []*emulatedConsumer
+	for _, stream := range jsload.NewLayout(e.workload, streamPrefix, subjectPrefix).Streams {
+		s := newEmulatedStream(e, stream)
+		e.streams = append(e.streams, s)
+		s.group.streams = append(s.group.streams, s)
 		consumers = append(consumers, s.consumers...)
 	}
-	sampled := r.withRandomReads()
-	err := forEach(ctx, len(sampled), prefillConcurrency, func(i int) error {
-		return r.openBlockSample(ctx, fill, sampled[i])
-	})
+	if err := e.openBlockSamples(ctx, filler); err != nil {
+		return err
+	}
+	if err := e.fillOldMessages(ctx, filler); err != nil {
+		return err
+	}
+	err := forEach(ctx, len(e.streams), setupConcurrency, func(i int) error { return e.streams[i].open(ctx, filler) })
 	if err != nil {
 		return err
 	}
-	// Many small streams must share their fsyncs, and large ones must not flood a slow volume.
-	var small, large []*emulatedStream
-	for _, s := range r.streams {
-		if s.steady.Prefill*s.RecordSize()+keyBytes(s.Group)/int64(s.Group.Count) < prefillChunk/8 {
-			small = append(small, s)
-		} else {
-			large = append(large, s)
-		}
-	}
-	err = forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, fill) })
-	if err == nil {
-		err = forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, fill) })
-	}
-	if err == nil {
-		err = forEach(ctx, len(r.streams), setupConcurrency, func(i int) error { return r.streams[i].open(ctx, fill) })
-	}
-	if err != nil {
-		return err
-	}
-	r.cache = fill.cache
+	e.cache = filler.cache
 	return forEach(ctx, len(consumers), setupConcurrency, func(i int) error { return consumers[i].open(ctx) })
 }
 
-// withRandomReads returns the groups that have gets or KV puts.
-func (r *emulator) withRandomReads() []*emulatedGroup {
-	return slices.DeleteFunc(slices.Clone(r.groups), func(g *emulatedGroup) bool { return g.random.blocks.blockBytes == 0 })
+// groupsWithRandomReads returns the groups that have gets or KV puts.
+func (e *emulator) groupsWithRandomReads() []*emulatedGroup {
+	needsNoSample := func(g *emulatedGroup) bool { return g.random.blocks.blockBytes == 0 }
+	return slices.DeleteFunc(slices.Clone(e.groups), needsNoSample)
 }
 
-// active returns the groups that publish, get or replay.
-func (r *emulator) active() []*emulatedGroup {
+// activeGroups returns the groups that have publishes, gets, or consumers that read old messages.
+func (e *emulator) activeGroups() []*emulatedGroup {
 	idle := func(g *emulatedGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadRate() == 0 }
-	return slices.DeleteFunc(slices.Clone(r.groups), idle)
+	return slices.DeleteFunc(slices.Clone(e.groups), idle)
 }
 
-// busiest returns the stream that stores the most bytes per second.
-func (r *emulator) busiest() *emulatedStream {
-	rate := func(s *emulatedStream) float64 { return s.Group.ByteRate() / float64(s.Group.Count) }
-	return slices.MaxFunc(r.streams, func(a, b *emulatedStream) int { return cmp.Compare(rate(a), rate(b)) })
+// busiestStream returns the stream that stores the most bytes per second.
+func (e *emulator) busiestStream() *emulatedStream {
+	byteRate := func(s *emulatedStream) float64 { return s.Group.ByteRate() / float64(s.Group.Count) }
+	return slices.MaxFunc(e.streams, func(a, b *emulatedStream) int { return cmp.Compare(byteRate(a), byteRate(b)) })
 }
 
-// startLoad starts publishes and gets at the workload's rates, until stopLoad is called.
-func (r *emulator) startLoad(ctx context.Context) {
-	ctx, r.stopLoad = context.WithCancel(ctx)
-	stopCounter := r.counter.Start()
+// startLoad starts the publishes and gets at the workload's rates, and the writeback of the blocks. They run
+// until stopLoad is called or ctx is done.
+func (e *emulator) startLoad(ctx context.Context) {
+	ctx, e.stopLoad = context.WithCancel(ctx)
+	stopCounter := e.counter.Start()
 	context.AfterFunc(ctx, stopCounter)
-	r.start = time.Now()
-	close(r.started)
-	for _, s := range r.streams {
+	e.start = time.Now()
+	close(e.started)
+	for _, s := range e.streams {
 		if s.Group.Rate > 0 {
-			r.clients.Go(func() { r.check(s.publish(ctx)) })
+			e.clients.Go(func() { e.failOn(s.publish(ctx)) })
 		}
 		if s.Group.GetRate > 0 {
-			r.clients.Go(func() { r.check(s.serveGets(ctx)) })
+			e.clients.Go(func() { e.failOn(s.serveGets(ctx)) })
 		}
 	}
-	go func() { r.check(writeback.Run(ctx, r.writebackStores())) }()
+	go func() { e.failOn(writeback.Run(ctx, e.writebackStores())) }()
 }
 
-// check records the first error of a background operation.
-func (r *emulator) check(err error) {
-	if err != nil && !r.isClosed() { // closed stores return errors
-		r.fail(err)
+// writebackStores returns the stores whose blocks age while the load runs: each stream that is written to or
+// must stay cold, with its own Raft log and those of its consumers.
+func (e *emulator) writebackStores() []*writeback.Store {
+	var stores []*writeback.Store
+	for _, s := range e.streams {
+		if s.Group.Rate == 0 && !s.steady.Cold {
+			continue
+		}
+		stores = append(stores, &writeback.Store{
+			Dir:        s.store.Dir(),
+			Evict:      s.steady.Cold,
+			DirtyBytes: s.steady.Dirty * s.RecordSize(),
+			DirtyFor:   s.steady.DirtyFor,
+		})
+		for _, raft := range raftGroups([]*emulatedStream{s}) {
+			stores = append(stores, &writeback.Store{Dir: raft.Log().Dir()})
+		}
+	}
+	return stores
+}
+
+// raftGroups returns the Raft groups of the streams' consumers, followed by the Raft groups of the streams.
+func raftGroups(streams []*emulatedStream) []*natsfs.Group {
+	var ofConsumers, ofStreams []*natsfs.Group
+	for _, s := range streams {
+		if s.log.raft != nil {
+			ofStreams = append(ofStreams, s.log.raft)
+		}
+		for _, c := range s.consumers {
+			if c.log.raft != nil {
+				ofConsumers = append(ofConsumers, c.log.raft)
+			}
+		}
+	}
+	return append(ofConsumers, ofStreams...)
+}
+
+// failOn makes the emulator fail if err, the result of a background operation, is not nil. The first error
+// wins. Errors after close are ignored, because every operation on a closed store fails.
+func (e *emulator) failOn(err error) {
+	if err != nil && !e.isClosed() {
+		e.fail(err)
 	}
 }
 
+// err returns the first error of a background operation, or nil.
+func (e *emulator) err() error { return context.Cause(e.failure) }
+
 // isClosed reports whether close has been called.
-func (r *emulator) isClosed() bool {
+func (e *emulator) isClosed() bool {
 	select {
-	case <-r.closed:
+	case <-e.closed:
 		return true
 	default:
 		return false
 	}
 }
 
-// err returns the first error of a background operation, or nil.
-func (r *emulator) err() error { return context.Cause(r.failure) }
-
-// raftGroups returns the Raft groups of the streams' consumers, and then their own.
-func raftGroups(streams []*emulatedStream) (all []*natsfs.Group) {
-	var ofStreams []*natsfs.Group
-	for _, s := range streams {
-		if s.log.group != nil {
-			ofStreams = append(ofStreams, s.log.group)
-		}
-		for _, c := range s.consumers {
-			if c.log.group != nil {
-				all = append(all, c.log.group)
-			}
-		}
-	}
-	return append(all, ofStreams...)
-}
-
-// close stops the load and leaves the stores as a kill would. It returns ErrAborted if that takes
-// too long.
-func (r *emulator) close(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), emulationCloseTimeout(r.workload))
+// close stops the load and leaves the stores as a killed server would. It returns ErrAborted if that takes
+// longer than emulationCloseTimeout.
+func (e *emulator) close(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), emulationCloseTimeout(e.workload))
 	defer cancel()
-	r.stopLoad()
-	close(r.closed)
+	e.stopLoad()
+	close(e.closed)
 	err := await(ctx, func() error {
-		r.clients.Wait()
-		var all errgroup.Group
-		all.SetLimit(setupConcurrency)
-		for _, g := range raftGroups(r.streams) {
-			all.Go(func() error { g.Stop(); return nil })
-		}
-		_ = all.Wait() // no call returns an error
-		for _, s := range r.streams {
-			if s.store != nil {
-				all.Go(s.store.Abandon)
-			}
-		}
-		for _, g := range r.groups {
-			if g.random.sample != nil {
-				all.Go(g.random.sample.store.Abandon)
-			}
-		}
-		return errors.Join(all.Wait(), r.server.Close(ctx))
+		e.clients.Wait()
+		e.stopRaftGroups()
+		storesErr := e.abandonStores()
+		return errors.Join(storesErr, e.server.Close(ctx))
 	})
 	if ctx.Err() != nil {
 		return ErrAborted
@@ -246,19 +266,33 @@ func (r *emulator) close(ctx context.Context) error {
 	return err
 }
 
-// writebackStores returns the stores whose blocks age while the load runs.
-func (r *emulator) writebackStores() (stores []*writeback.Store) {
-	for _, s := range r.streams {
-		if s.Group.Rate == 0 && !s.steady.Cold {
-			continue
-		}
-		stores = append(stores, &writeback.Store{
-			Dir: s.store.Dir(), Evict: s.steady.Cold,
-			DirtyBytes: s.steady.Dirty * s.RecordSize(), DirtyFor: s.steady.DirtyFor,
+// stopRaftGroups stops the Raft groups of all streams and consumers, and waits for them.
+func (e *emulator) stopRaftGroups() {
+	var stopping errgroup.Group
+	stopping.SetLimit(setupConcurrency)
+	for _, raft := range raftGroups(e.streams) {
+		stopping.Go(func() error {
+			raft.Stop()
+			return nil
 		})
-		for _, g := range raftGroups([]*emulatedStream{s}) {
-			stores = append(stores, &writeback.Store{Dir: g.Log().Dir()})
+	}
+	_ = stopping.Wait() // no call returns an error
+}
+
+// abandonStores abandons the stores of the streams and block samples, and returns the first error. A setup that
+// failed has opened only some of them.
+func (e *emulator) abandonStores() error {
+	var abandoning errgroup.Group
+	abandoning.SetLimit(setupConcurrency)
+	for _, s := range e.streams {
+		if s.store != nil {
+			abandoning.Go(s.store.Abandon)
 		}
 	}
-	return stores
+	for _, g := range e.groups {
+		if g.random.sample != nil {
+			abandoning.Go(g.random.sample.store.Abandon)
+		}
+	}
+	return abandoning.Wait()
 }

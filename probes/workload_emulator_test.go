@@ -12,26 +12,26 @@ import (
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
-// emulationMessages runs a replay until each group that publishes has stored at least n messages.
-func emulationMessages(t *testing.T, w workload.Workload, n int64) *emulator {
+// emulateUntilStored runs an emulation until each group that publishes has stored at least n messages.
+func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
+	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := r.close(t.Context()); err != nil {
+		if err := e.close(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
-	r.startLoad(t.Context())
-	for _, g := range r.active() {
-		eventually(t, r, "the messages", func() bool { return storedMessages(g) >= n })
+	e.startLoad(t.Context())
+	for _, g := range e.activeGroups() {
+		eventually(t, e, "the messages", func() bool { return storedMessages(g) >= n })
 	}
-	r.stopLoad()
-	r.clients.Wait()
-	return r
+	e.stopLoad()
+	e.clients.Wait()
+	return e
 }
 
 func storedMessages(g *emulatedGroup) (n int64) {
@@ -41,12 +41,12 @@ func storedMessages(g *emulatedGroup) (n int64) {
 	return n
 }
 
-// eventually waits for a condition, and fails if the replay does.
-func eventually(t *testing.T, r *emulator, what string, done func() bool) {
+// eventually waits for a condition, and fails if the emulator does.
+func eventually(t *testing.T, e *emulator, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(drainTimeout); !done(); time.Sleep(5 * time.Millisecond) {
-		if r.err() != nil || time.Now().After(deadline) {
-			t.Fatalf("waiting for %s: error %v, stream state %+v", what, r.err(), r.streams[0].store.State())
+		if e.err() != nil || time.Now().After(deadline) {
+			t.Fatalf("waiting for %s: error %v, stream state %+v", what, e.err(), e.streams[0].store.State())
 		}
 	}
 }
@@ -95,21 +95,21 @@ func TestEmulationKinds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 500, 1, 2 }
-			r := emulationMessages(t, OneGroup(small, tt.change), 40)
-			s := r.streams[0]
-			eventually(t, r, "the retained messages", func() bool {
+			e := emulateUntilStored(t, OneGroup(small, tt.change), 40)
+			s := e.streams[0]
+			eventually(t, e, "the retained messages", func() bool {
 				state := s.store.State()
 				return tt.kept == all && int64(state.Msgs) == s.steady.Limit || tt.kept == int(state.Msgs)
 			})
-			eventually(t, r, "the state files", func() bool {
+			eventually(t, e, "the state files", func() bool {
 				files, _ := filepath.Glob(filepath.Join(s.store.Dir(), "obs", "*", "o.dat"))
 				return len(files) == tt.files
 			})
-			if got := len(raftGroups(r.streams)); got != tt.groups {
+			if got := len(raftGroups(e.streams)); got != tt.groups {
 				t.Errorf("%d Raft groups, want %d", got, tt.groups)
 			}
 			if tt.fsyncs {
-				eventually(t, r, "an fsync", func() bool { return s.group.fsyncs.Load() > 0 })
+				eventually(t, e, "an fsync", func() bool { return s.group.fsyncs.Load() > 0 })
 			} else if n := s.group.fsyncs.Load(); n > 0 {
 				t.Errorf("%d fsyncs of the stream, want none", n)
 			}
@@ -123,20 +123,20 @@ func TestEmulationSnapshots(t *testing.T) {
 	w := OneGroup(func(g *group, _ *server) {
 		g.Rate, g.Count, g.Consumers, g.Size, g.Stored = 500, 1, nil, 256<<10, 1<<20
 	})
-	r := emulationMessages(t, w, 40)
-	raft := r.streams[0].log.group
-	eventually(t, r, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
+	e := emulateUntilStored(t, w, 40)
+	raft := e.streams[0].log.raft
+	eventually(t, e, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
 	if state := raft.Log().State(); state.FirstSeq <= 1 {
 		t.Errorf("the log was not compacted: %+v", state)
 	}
 }
 
-// Each group of a replay has its own messages, retention and Raft groups.
+// Each group of an emulator has its own messages, retention and Raft groups.
 func TestEmulationGroups(t *testing.T) {
 	t.Parallel()
-	r := emulationMessages(t, MixedGroups(), 20)
-	events, jobs, sessions, archive := r.groups[0], r.groups[1], r.groups[2], r.groups[3]
-	eventually(t, r, "empty work queues", func() bool {
+	e := emulateUntilStored(t, MixedGroups(), 20)
+	events, jobs, sessions, archive := e.groups[0], e.groups[1], e.groups[2], e.groups[3]
+	eventually(t, e, "empty work queues", func() bool {
 		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
 	})
 	state, want := events.streams[0].store.State(), int64(events.Stored)/events.RecordSize()
@@ -150,7 +150,7 @@ func TestEmulationGroups(t *testing.T) {
 		t.Errorf("archive: %d messages, want none", n)
 	}
 	for i, want := range []int{0, 4, 1, 3} {
-		if g := r.groups[i]; len(raftGroups(g.streams)) != want {
+		if g := e.groups[i]; len(raftGroups(g.streams)) != want {
 			t.Errorf("%s: %d Raft groups, want %d", g.Name, len(raftGroups(g.streams)), want)
 		}
 	}
@@ -168,17 +168,17 @@ func TestEmulationOldReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 1, 2 }
-			r := emulationMessages(t, OneGroup(small, change), 1)
-			s := r.streams[0]
+			e := emulateUntilStored(t, OneGroup(small, change), 1)
+			s := e.streams[0]
 			for _, c := range s.consumers {
-				eventually(t, r, "old messages", func() bool { return c.passed.Load() >= 60 })
+				eventually(t, e, "old messages", func() bool { return c.passed.Load() >= 60 })
 				const filtered = 2 // a consumer skips to the next message of its partition
-				if passed := c.passed.Load(); float64(passed-filtered) > c.cursor.Rate*time.Since(r.start).Seconds() {
-					t.Errorf("%d messages in %v, want at most %v per second", passed, time.Since(r.start), c.cursor.Rate)
+				if passed := c.passed.Load(); float64(passed-filtered) > c.cursor.Rate*time.Since(e.start).Seconds() {
+					t.Errorf("%d messages in %v, want at most %v per second", passed, time.Since(e.start), c.cursor.Rate)
 				}
 			}
 			if s.Group.Config.RemovesOnAck() {
-				eventually(t, r, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
+				eventually(t, e, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
 			}
 		})
 	}

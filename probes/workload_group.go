@@ -7,20 +7,23 @@ import (
 	"storebench/profiles/workload"
 )
 
-// emulatedGroup is one stream group of a replay.
+// emulatedGroup is one stream group of an emulator.
 type emulatedGroup struct {
 	workload.StreamGroup
-	subject string // of its measurements
-	streams []*emulatedStream
-	payload *payloadPool
-	latency *sharedRecorder // from when a message was due until it was stored
-	random  randomReads
+	subject      string // of its measurements; not a NATS subject
+	streams      []*emulatedStream
+	payloads     *payloadPool
+	storeLatency *sharedRecorder // from when a message was due until it was stored
+	random       randomReads
+
 	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
-	storedBytes, stateWrites, fsyncs atomic.Int64
+	storedBytes atomic.Int64
+	stateWrites atomic.Int64 // of consumers
+	fsyncs      atomic.Int64
 }
 
-// backlog returns the age of the oldest message that is due but not stored, or delivered but not
-// acknowledged, or of the oldest unanswered get.
+// backlog returns the age of the group's oldest unfinished work: a message that is due but not stored, a get
+// that is due but not answered, or a delivery that is not acknowledged.
 func (g *emulatedGroup) backlog(now time.Time) time.Duration {
 	age := max(0, now.Sub(g.oldestUnstored()), now.Sub(g.oldestUnanswered()))
 	for _, s := range g.streams {
@@ -31,21 +34,21 @@ func (g *emulatedGroup) backlog(now time.Time) time.Duration {
 	return age
 }
 
-// oldestUnstored returns when the first message that is not stored yet was or will be due.
+// oldestUnstored returns the due time of the first message that is not stored yet, which may be in the future.
 func (g *emulatedGroup) oldestUnstored() time.Time {
-	return g.earliest(func(s *emulatedStream) time.Time { return s.due(s.stored.Load()) })
+	return g.earliest(func(s *emulatedStream) time.Time { return s.messageDue(s.stored.Load()) })
 }
 
-// oldestUnanswered returns when the first get that is not answered yet was or will be due.
+// oldestUnanswered returns the due time of the first get that is not answered yet, which may be in the future.
 func (g *emulatedGroup) oldestUnanswered() time.Time {
 	return g.earliest(func(s *emulatedStream) time.Time { return s.getDue(s.answered.Load()) })
 }
 
-// earliest returns the minimum of a time over the streams of g.
-func (g *emulatedGroup) earliest(of func(*emulatedStream) time.Time) time.Time {
-	earliest := of(g.streams[0])
+// earliest returns the earliest time that timeOf returns for any stream of g.
+func (g *emulatedGroup) earliest(timeOf func(*emulatedStream) time.Time) time.Time {
+	earliest := timeOf(g.streams[0])
 	for _, s := range g.streams[1:] {
-		if t := of(s); t.Before(earliest) {
+		if t := timeOf(s); t.Before(earliest) {
 			earliest = t
 		}
 	}

@@ -6,23 +6,27 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// opLog applies the operations of a stream or consumer in order: through its Raft log if it has
-// one, and otherwise at once. It is safe for concurrent use.
+// opLog applies the operations of a stream or consumer in order: through its Raft log if it has one, and
+// otherwise at once. It is safe for concurrent use.
+//
+// Raft entries are written but never decoded. The operations wait in queue instead, and each committed entry
+// applies the next one.
 type opLog[T any] struct {
-	group    *natsfs.Group // nil without replication
-	encode   func(T) []byte
+	raft     *natsfs.Group  // nil without replication
+	encode   func(T) []byte // returns the Raft entry of an operation
 	apply    func(T) error
 	snapshot func() ([]byte, error)
 
-	// proposing keeps queue in the order of the log. It is held while the node's lock is awaited,
-	// and mu is not, so that entries can be applied meanwhile.
-	proposing, mu sync.Mutex
-	queue         []T // proposed and not yet applied
+	// proposing keeps queue in the order of the Raft log. It is separate from mu so that entries can be
+	// applied while a proposal waits for the lock of the Raft node.
+	proposing sync.Mutex
+	mu        sync.Mutex // guards queue
+	queue     []T        // proposed and not yet applied
 }
 
-// submit applies ops, or queues them for the Raft log.
+// submit proposes ops to the Raft log, which applies them later. Without a Raft log, it applies them at once.
 func (l *opLog[T]) submit(ops ...T) error {
-	if l.group == nil {
+	if l.raft == nil {
 		for _, op := range ops {
 			if err := l.apply(op); err != nil {
 				return err
@@ -39,10 +43,10 @@ func (l *opLog[T]) submit(ops ...T) error {
 	l.mu.Lock()
 	l.queue = append(l.queue, ops...)
 	l.mu.Unlock()
-	return l.group.Propose(entries)
+	return l.raft.Propose(entries)
 }
 
-// Apply implements natsfs.StateMachine.
+// Apply implements natsfs.StateMachine. It applies the oldest queued operation.
 func (l *opLog[T]) Apply() error {
 	l.mu.Lock()
 	op := l.queue[0]

@@ -1,6 +1,17 @@
 package probes
 
-// This file brings the streams of a replay into their steady state; see workload.SteadyState.
+// This file brings the streams of an emulator into their steady state. workload.SteadyState has the number of
+// messages in each part:
+//
+//	sequence 1                                                       Prefill
+//	├─── oldest block ───┼──────── other blocks ────────┬───── Dirty ─────┤
+//	│ Skipped │          │                              │                 │ ──► the load appends
+//	│ deleted │ loaded   │ synced; evicted from the     │ in the page     │
+//	│         │          │ page cache if Cold           │ cache, unsynced │
+//	└──────────────────── fillOld ──────────────────────┴──── fillNew ────┘
+//
+// Skipped differs between streams, so that they do not all load their next block at once. Consumers that lag
+// or replay start at their Cursors, among the old messages.
 
 import (
 	"cmp"
@@ -19,15 +30,18 @@ import (
 )
 
 const (
-	// maxPrefillTime ends a prefill early. A volume that needs longer for it has less throughput than the
-	// workload needs.
+	// maxPrefillTime ends a prefill early. A volume that needs longer has less throughput than the workload
+	// requires.
 	maxPrefillTime = time.Minute
 	// prefillChunk is the bytes that a stream writes between two syncs, and prefillConcurrency the number of
-	// streams that do so at once. They bound the time by which a slow volume overruns maxPrefillTime.
-	prefillChunk, prefillConcurrency = 4 << 20, 8
+	// streams that do so at once. Together they limit how far a slow volume overruns maxPrefillTime.
+	prefillChunk       = 4 << 20
+	prefillConcurrency = 8
+	// smallPrefillBytes is the size below which streams are filled at setupConcurrency instead.
+	smallPrefillBytes = prefillChunk / 8
 )
 
-// prefiller is what the streams of a replay share while they are filled.
+// prefiller is what the streams of an emulator share while they are filled.
 type prefiller struct {
 	deadline time.Time
 	rate     float64 // bytes per second of all streams; 0 for no limit
@@ -49,56 +63,94 @@ func (p *prefiller) pace(ctx context.Context, bytes int64) error {
 	return sleep(ctx, wait)
 }
 
-// note adds the result of an eviction.
-func (p *prefiller) note(cache *measure.Cache) {
+// addEviction adds the result of an eviction to p.cache.
+func (p *prefiller) addEviction(cache *measure.Cache) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cache = addCache(p.cache, cache)
 }
 
-// fillOld stores the messages that are on the disk at the start, and evicts those that are cold. In a KV bucket,
-// they give each key its full history, so that every later put replaces a value.
-func (s *emulatedStream) fillOld(ctx context.Context, p *prefiller) error {
-	count := max(s.steady.Prefill-s.steady.Dirty, int64(s.Keys*cmp.Or(s.Group.Config.MaxMsgsPerSubject, 1)))
+// fillOldMessages calls fillOld for every stream. Large streams are filled a few at a time, so that they do not
+// flood a slow volume. Small streams are filled many at a time, so that they share their fsyncs.
+func (e *emulator) fillOldMessages(ctx context.Context, filler *prefiller) error {
+	var small, large []*emulatedStream
+	for _, s := range e.streams {
+		bytes := s.steady.Prefill*s.RecordSize() + keyBytes(s.Group)/int64(s.Group.Count)
+		if bytes < smallPrefillBytes {
+			small = append(small, s)
+		} else {
+			large = append(large, s)
+		}
+	}
+	err := forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, filler) })
+	if err != nil {
+		return err
+	}
+	return forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, filler) })
+}
+
+// fillOld stores the messages that are on the disk at the start, closes the store, and evicts its cold blocks.
+// In a KV bucket, it gives each key its full history, so that every later put replaces a value.
+func (s *emulatedStream) fillOld(ctx context.Context, filler *prefiller) error {
+	oldMessages := s.steady.Prefill - s.steady.Dirty
+	bucketValues := int64(s.Keys * valuesPerKey(s.Group))
+	count := max(oldMessages, bucketValues)
 	if count == 0 {
 		return nil
 	}
 	cfg := s.storeConfig()
-	cfg.SyncAlways, cfg.AsyncFlush = false, true
+	cfg.SyncAlways = false
+	cfg.AsyncFlush = true
 	if s.steady.Skipped > 0 {
-		cfg.MaxMsgs = count - s.steady.Skipped
+		cfg.MaxMsgs = count - s.steady.Skipped // the store deletes the skipped messages itself
 	}
 	store, err := s.server.OpenStream(cfg)
 	if err != nil {
 		return err
 	}
-	err = s.fill(ctx, p, store, count, store.SyncBlocks)
-	if err = errors.Join(err, store.Close()); err != nil || !s.steady.Cold {
+	fillErr := s.fillInChunks(ctx, filler, store, count, store.SyncBlocks)
+	if err := errors.Join(fillErr, store.Close()); err != nil {
 		return err
 	}
-	// A server has long had its oldest block in memory.
-	for i, path := range writeback.Blocks(store.Dir()) {
+	if !s.steady.Cold {
+		return nil
+	}
+	return filler.evictColdBlocks(store.Dir())
+}
+
+// evictColdBlocks evicts the blocks of the store in dir from the page cache. It keeps the oldest block, which
+// a running server has long had in memory.
+func (p *prefiller) evictColdBlocks(dir string) error {
+	for i, path := range writeback.Blocks(dir) {
 		if i == 0 {
 			continue
 		}
-		cache, err := evictFile(path)
-		if errors.Is(err, volume.ErrNotSupported) {
-			cache.Unknown, err = evictionUnsupported, nil
-		}
-		if p.note(cache); err != nil {
+		cache, err := evictBlock(path)
+		p.addEviction(cache)
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// evictBlock is evictFile, except that a system without eviction is noted in the result instead of failing.
+func evictBlock(path string) (*measure.Cache, error) {
+	cache, err := evictFile(path)
+	if errors.Is(err, volume.ErrNotSupported) {
+		return &measure.Cache{Unknown: evictionUnsupported}, nil
+	}
+	return cache, err
+}
+
 // fillNew stores the messages that are not written back at the start, and loads the oldest block.
-func (s *emulatedStream) fillNew(ctx context.Context, p *prefiller) error {
-	if err := s.fill(ctx, p, s.store, s.steady.Dirty, func() error { return nil }); err != nil {
+func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
+	noSync := func() error { return nil }
+	if err := s.fillInChunks(ctx, filler, s.store, s.steady.Dirty, noSync); err != nil {
 		return err
 	}
 	state := s.store.State()
-	s.prefilled = state.LastSeq
+	s.lastPrefilled = state.LastSeq
 	if s.steady.Prefill == 0 || state.Msgs == 0 {
 		return nil
 	}
@@ -106,54 +158,65 @@ func (s *emulatedStream) fillNew(ctx context.Context, p *prefiller) error {
 	return err
 }
 
-// loadBucket loads the blocks of a bucket into the heap, where a running server has them. Otherwise the first puts
-// would all wait for theirs. It takes several passes, since each garbage collection drops them while the heap grows.
-func (s *emulatedStream) loadBucket() error {
-	const passes = 3
-	if s.Group.Config.Kind() != workload.KindKV || s.Group.Rate == 0 {
-		return nil
-	}
-	perBlock := uint64(max(1, s.blockSize/s.RecordSize()))
-	reader := s.store.NewReader(">")
-	for range passes {
-		for seq := uint64(1); seq <= s.prefilled; seq += perBlock {
-			reader.Seek(seq)
-			if _, _, err := reader.Next(); err != nil {
-				return err
-			}
+// fillInChunks appends count messages to store, and calls afterChunk after each prefillChunk. At the filler's
+// deadline it stops without an error, and notes that the state of the page cache is unknown.
+func (s *emulatedStream) fillInChunks(
+	ctx context.Context, filler *prefiller, store *natsfs.Store, count int64, afterChunk func() error,
+) error {
+	perChunk := max(1, prefillChunk/s.RecordSize())
+	for left := count; left > 0; left -= perChunk {
+		if time.Now().After(filler.deadline) {
+			reason := fmt.Sprintf("the streams were not full after %v", maxPrefillTime)
+			filler.addEviction(&measure.Cache{Unknown: reason})
+			return nil
+		}
+		messages := min(left, perChunk)
+		if err := filler.pace(ctx, messages*s.RecordSize()); err != nil {
+			return err
+		}
+		appendErr := s.appendMessages(ctx, store, messages)
+		afterErr := afterChunk()
+		if err := cmp.Or(appendErr, afterErr); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// fill appends messages to a store in chunks, and calls done after each. It ends early at the deadline.
-func (s *emulatedStream) fill(
-	ctx context.Context, p *prefiller, store *natsfs.Store, count int64, done func() error,
-) (err error) {
-	chunk := max(1, prefillChunk/s.RecordSize())
-	for left := count; left > 0 && err == nil; left -= chunk {
-		if time.Now().After(p.deadline) {
-			p.note(&measure.Cache{Unknown: fmt.Sprintf("the streams were not full after %v", maxPrefillTime)})
-			break
-		}
-		n := min(left, chunk)
-		if err = p.pace(ctx, n*s.RecordSize()); err == nil {
-			err = cmp.Or(s.append(ctx, store, n), done())
-		}
-	}
-	return err
-}
-
-// append appends messages to a store. They visit the keys in order.
-func (s *emulatedStream) append(ctx context.Context, store *natsfs.Store, count int64) error {
+// appendMessages appends count messages to store. If the stream has keys, the messages cycle through them.
+func (s *emulatedStream) appendMessages(ctx context.Context, store *natsfs.Store, count int64) error {
 	first := int64(store.State().LastSeq)
 	for n := first; n < first+count; n++ {
 		slot := n
 		if s.Keys > 0 {
 			slot %= int64(s.Keys)
 		}
-		if _, err := s.group.payload.storeMsg(store, s.Subject(slot)); err != nil || ctx.Err() != nil {
-			return cmp.Or(err, context.Cause(ctx))
+		if _, err := s.group.payloads.storeMsg(store, s.Subject(slot)); err != nil {
+			return err
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// warmUpBucket loads the blocks of a KV bucket into the heap, where a running server has them. Otherwise each
+// of the first puts would wait for a block load. It does nothing for other streams, or a bucket without puts.
+func (s *emulatedStream) warmUpBucket() error {
+	// One pass is not enough, because each garbage collection drops the loaded blocks while the heap grows.
+	const passes = 3
+	if s.Group.Config.Kind() != workload.KindKV || s.Group.Rate == 0 {
+		return nil
+	}
+	perBlock := uint64(s.messagesPerBlock())
+	reader := s.store.NewReader(">")
+	for range passes {
+		for seq := uint64(1); seq <= s.lastPrefilled; seq += perBlock {
+			reader.Seek(seq)
+			if _, _, err := reader.Next(); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

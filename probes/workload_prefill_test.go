@@ -11,15 +11,15 @@ import (
 // A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
 func TestEmulationStartsFull(t *testing.T) {
 	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
-	s := r.streams[0]
-	eventually(t, r, "the deletions", func() bool {
+	e := emulateUntilStored(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
+	s := e.streams[0]
+	eventually(t, e, "the deletions", func() bool {
 		passed, _ := s.coldBytes()
 		deleted := int64(s.store.State().FirstSeq) - 1 - s.steady.Skipped
 		return deleted == s.stored.Load() && passed == deleted*s.RecordSize()
 	})
 	evicted := (s.steady.Prefill-s.steady.Dirty)*s.RecordSize() - s.blockSize
-	if got := r.cache.Pages * int64(os.Getpagesize()); r.cache.Unknown == "" && (got < evicted || got > evicted+1<<20) {
+	if got := e.cache.Pages * int64(os.Getpagesize()); e.cache.Unknown == "" && (got < evicted || got > evicted+1<<20) {
 		t.Errorf("%d bytes were evicted, want %d", got, evicted)
 	}
 }
@@ -27,9 +27,9 @@ func TestEmulationStartsFull(t *testing.T) {
 // A volume that is too slow for the prefill gets no pass from a stream that is not cold.
 func TestPrefillDeadline(t *testing.T) {
 	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
+	e := emulateUntilStored(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
 	late := &prefiller{deadline: time.Now().Add(-time.Second)}
-	s := newEmulatedStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
+	s := newEmulatedStream(e, jsload.NewLayout(e.workload, "LATE", "late").Streams[0])
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
 		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
 	}

@@ -1,9 +1,10 @@
 package probes
 
-// This file adds gets to a replay, and the block loads of gets and KV puts; see workload.RandomReads.
+// This file adds gets to an emulator, and the block loads of gets and KV puts; see workload.RandomReads.
 //
-// The streams of a replay hold only their newest messages. An operation whose block a full-size store would have
-// to load takes one from the group's blockSample instead, while it holds the lock of its own stream.
+// The emulated streams hold only their newest messages. Where a full-size store would have to load a block for
+// an operation, the operation loads a block of its group's blockSample instead, while it holds the lock of its
+// own stream.
 
 import (
 	"context"
@@ -15,7 +16,7 @@ import (
 	"storebench/profiles/workload"
 )
 
-// randomReads is the state of the gets and KV puts of a emulatedGroup.
+// randomReads is the state of the gets and KV puts of an emulatedGroup.
 type randomReads struct {
 	randomReadSpec
 	sample     *blockSample
@@ -24,83 +25,109 @@ type randomReads struct {
 	getBytes, putBytes atomic.Int64
 }
 
-// randomReadSpec has the shares of the operations of a group that load a block, and the sample that they need. It
-// is zero if the group has no random reads.
+// randomReadSpec describes which of a group's gets and puts load a block, and the sample that they load it from.
+// It is zero if the group has no random reads.
 type randomReadSpec struct {
 	gets, puts loadShares
 	blocks     blockSampleSpec
 }
 
-// loadShares are the shares of some operations that load a block of the sample: from the volume, and from the
-// page cache.
-type loadShares struct{ cold, cached float64 }
+// loadShares are the shares of the gets or puts that load a block of the sample, each from 0 to 1. The remaining
+// operations use the stream's own store.
+type loadShares struct {
+	cold   float64 // from the volume
+	cached float64 // from the page cache
+}
 
 // blockSource is where an operation finds its block.
 type blockSource int
 
 const (
-	ownStore blockSource = iota // the stream's store
-	cachedSample
-	coldSample
+	ownStore     blockSource = iota // the stream's own store
+	cachedSample                    // a block of the sample that is in the page cache
+	coldSample                      // a block of the sample that is on the volume only
 )
 
-// subjectIndexExpiry is for how long nats-server keeps the subject index of an unused block (defaultFssExpiration
+// subjectIndexExpiry is how long nats-server keeps the subject index of an unused block (defaultFssExpiration
 // in filestore.go).
 const subjectIndexExpiry = 2 * time.Minute
 
-// randomReadSpecs returns a spec for each group. They follow from the whole workload, whatever share of it runs.
+// randomReadSpecs returns a spec for each stream group. The specs follow from the whole workload, whatever share
+// of it runs.
 func (p Emulation) randomReadSpecs() []randomReadSpec {
 	w := p.Workload
-	specs := make([]randomReadSpec, len(w.Streams))
-	allCold := w.RandomReadRate()
-	for i, reads := range w.RandomReads() {
-		g := w.Streams[i]
-		if !g.HasRandomReads() {
-			continue
-		}
-		spec := &specs[i]
-		spec.gets = loadShares{cold: reads.MissRatio, cached: reads.CachedRatio()}
-		if reads.Overwrites > 0 {
-			overwrites := reads.Overwrites / g.Rate
-			spec.puts = loadShares{cold: overwrites * spec.gets.cold, cached: overwrites * spec.gets.cached}
-		}
-		if reads.WorkingSet <= float64(p.sampleBytes()) {
-			spec.puts.cached = 0 // a small bucket has all of its own blocks
-		}
+	// The groups divide SampleBytes in proportion to their cold reads, so each sample holds the reads of the
+	// same number of seconds. No group needs more than the reads of one round.
+	affordableSeconds := float64(p.sampleBytes()) / w.RandomReadRate()
+	sampleSeconds := min(p.horizon().Seconds(), affordableSeconds)
 
-		// The groups share the sample by their reads, and none needs more than it reads in a round.
-		var sampleBytes float64
-		if reads.MissRatio > 0 {
-			sampleBytes = reads.Throughput() * min(p.horizon().Seconds(), float64(p.sampleBytes())/allCold)
+	specs := make([]randomReadSpec, len(w.Streams))
+	for i, reads := range w.RandomReads() {
+		if g := w.Streams[i]; g.HasRandomReads() {
+			specs[i] = p.groupRandomReadSpec(g, reads, sampleSeconds)
 		}
-		spec.blocks = newBlockSampleSpec(g, int64(reads.BlockBytes), int64(sampleBytes))
-		blockIdleSeconds := reads.WorkingSet / reads.ColdThroughput()
-		spec.blocks.rebuildsIndex = g.EffectiveKeys() > 0 && blockIdleSeconds > subjectIndexExpiry.Seconds()
 	}
 	return specs
 }
 
-// sourceOf returns the source of the stream's operation n. Each source is evenly spaced, so that even a short round
-// has the right shares. Irrational steps between the phases of the streams spread the loads of a group too.
-func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
-	selected := func(operations int64, share, phaseStep float64) int64 {
-		_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
-		return int64(float64(operations)*share + phase)
+// groupRandomReadSpec returns the spec of g, with a sample that holds its cold reads of sampleSeconds.
+func (p Emulation) groupRandomReadSpec(
+	g workload.StreamGroup, reads workload.RandomReads, sampleSeconds float64,
+) randomReadSpec {
+	var spec randomReadSpec
+	spec.gets = loadShares{cold: reads.MissRatio, cached: reads.CachedRatio()}
+	if reads.Overwrites > 0 {
+		// Only a put that replaces a value needs a block.
+		overwriteShare := reads.Overwrites / g.Rate
+		spec.puts = loadShares{cold: overwriteShare * spec.gets.cold, cached: overwriteShare * spec.gets.cached}
 	}
-	misses := selected(n, shares.cold, math.Phi)
-	if selected(n+1, shares.cold, math.Phi) > misses {
+	if reads.WorkingSet <= float64(p.sampleBytes()) {
+		spec.puts.cached = 0 // a small bucket is stored in full, so its puts load its own blocks
+	}
+
+	var coldBytes float64
+	if reads.MissRatio > 0 {
+		coldBytes = reads.Throughput() * sampleSeconds
+	}
+	spec.blocks = newBlockSampleSpec(g, int64(reads.BlockBytes), int64(coldBytes))
+	blockIdleSeconds := reads.WorkingSet / reads.ColdThroughput() // between two uses of the same block
+	spec.blocks.rebuildsIndex = g.EffectiveKeys() > 0 && blockIdleSeconds > subjectIndexExpiry.Seconds()
+	return spec
+}
+
+// sourceOf returns where the stream's get or put n finds its block. The operations of each source are evenly
+// spaced rather than random, so that even a short round has the right shares.
+func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
+	const (
+		coldStep   = math.Phi
+		cachedStep = math.Sqrt2
+	)
+	// Operation n is a miss if it raises the count of misses.
+	earlierMisses := s.countSelected(n, shares.cold, coldStep)
+	if s.countSelected(n+1, shares.cold, coldStep) > earlierMisses {
 		return coldSample
 	}
-	hits := n - misses
-	ofHits := shares.cached / (1 - shares.cold)
-	if selected(hits+1, ofHits, math.Sqrt2) > selected(hits, ofHits, math.Sqrt2) {
+	// The cached loads are selected in the same way, from the operations that do not miss.
+	earlierHits := n - earlierMisses
+	shareOfHits := shares.cached / (1 - shares.cold)
+	earlierCached := s.countSelected(earlierHits, shareOfHits, cachedStep)
+	if s.countSelected(earlierHits+1, shareOfHits, cachedStep) > earlierCached {
 		return cachedSample
 	}
 	return ownStore
 }
 
-// load loads a block of the sample, if that is the source. It adds the size of a cold one to coldBytes.
-func (r *randomReads) load(source blockSource, coldBytes *atomic.Int64) error {
+// countSelected returns how many of the stream's first operations belong to an evenly spaced share of them.
+// Each stream of a group is shifted by phaseStep from the previous stream. An irrational step keeps the streams
+// from all loading a block at once.
+func (s *emulatedStream) countSelected(operations int64, share, phaseStep float64) int64 {
+	_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
+	return int64(float64(operations)*share + phase)
+}
+
+// loadBlock loads a block of the sample, unless the source is ownStore. It adds the size of a cold block to
+// coldBytes.
+func (r *randomReads) loadBlock(source blockSource, coldBytes *atomic.Int64) error {
 	switch source {
 	case coldSample:
 		coldBytes.Add(r.blocks.blockBytes)
@@ -113,24 +140,25 @@ func (r *randomReads) load(source blockSource, coldBytes *atomic.Int64) error {
 
 // getDue returns when the stream's get n is due. The streams of a group take turns.
 func (s *emulatedStream) getDue(n int64) time.Time {
-	earlier := n*int64(s.Group.Count) + int64(s.Position)
-	return s.start.Add(timeFor(earlier, s.Group.ServerGetRate()).Truncate(publishTick))
+	earlierGets := n*int64(s.Group.Count) + int64(s.Position) // of the whole group
+	offset := timeFor(earlierGets, s.Group.ServerGetRate())
+	return s.start.Add(offset.Truncate(publishTick))
 }
 
-// serveGets answers the stream's gets as they fall due, until ctx is done. It answers one at a time, as a server
-// does for one connection, and for all gets that reach it over routes.
+// serveGets answers the stream's gets as they fall due, until ctx is done. It answers one get at a time, as a
+// server does with the gets of one connection, and with all gets that arrive over routes.
 func (s *emulatedStream) serveGets(ctx context.Context) error {
-	var woke time.Time
+	var lastWakeup time.Time
 	for ctx.Err() == nil {
 		n := s.answered.Load()
 		due := s.getDue(n)
 		if wait := time.Until(due); wait > 0 {
 			_ = sleep(ctx, wait) // the loop checks ctx
-			woke = time.Now()
+			lastWakeup = time.Now()
 			continue
 		}
-		if woke.After(due) { // a late wakeup is not the volume's fault
-			due = woke
+		if lastWakeup.After(due) { // a late wakeup is not the volume's fault
+			due = lastWakeup
 		}
 		if err := s.get(n); err != nil {
 			return fmt.Errorf("get a message of stream %d: %w", s.Index, err)
@@ -148,9 +176,9 @@ func (s *emulatedStream) get(n int64) error {
 	defer s.isolation.RUnlock()
 	random := &s.group.random
 	if source := s.sourceOf(n, random.gets); source != ownStore {
-		return random.load(source, &random.getBytes)
+		return random.loadBlock(source, &random.getBytes)
 	}
-	// The block must be in the heap, so these gets ask for the newest message, or always for the same key.
+	// This get must find its block in the heap, so it asks for the newest message, or always for the same key.
 	subject := ">"
 	if s.Group.Config.Kind() == workload.KindKV {
 		subject = s.Subject(0)

@@ -23,21 +23,21 @@ func hugeBucket(g *group, s *server) {
 	s.Memory = 1 << 30
 }
 
-// openIdle opens a replay without starting its load.
+// openIdle opens an emulator without starting its load.
 func openIdle(t *testing.T, w workload.Workload) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
+	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := r.close(t.Context()); err != nil {
+		if err := e.close(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
-	r.start = time.Now()
-	return r
+	e.start = time.Now()
+	return e
 }
 
 // The model has its own formula, because its package does not link nats-server.
@@ -87,8 +87,8 @@ func TestRandomReadsReachVolume(t *testing.T) {
 		"enough memory":    {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := openIdle(t, OneGroup(hugeBucket, tt.change))
-			s := r.streams[0]
+			e := openIdle(t, OneGroup(hugeBucket, tt.change))
+			s := e.streams[0]
 			counted := readsAreCounted(t)
 			before := linux.Host.StorageIO().Read
 			for n := range int64(operations) {
@@ -126,21 +126,21 @@ func readsAreCounted(t *testing.T) bool {
 
 // A get that waits for its block holds the lock that publishers need, and counts as backlog.
 func TestSlowGetBlocksPublishers(t *testing.T) {
-	r := openIdle(t, OneGroup(hugeBucket))
-	s, g := r.streams[0], r.groups[0]
+	e := openIdle(t, OneGroup(hugeBucket))
+	s, g := e.streams[0], e.groups[0]
 	var block sampleBlock
 	for len(g.random.sample.cold) > 0 {
 		block = <-g.random.sample.cold
 	}
 	done := make(chan error)
 	go func() { done <- s.get(0) }()
-	eventually(t, r, "the get", func() bool { return g.random.getBytes.Load() > 0 })
+	eventually(t, e, "the get", func() bool { return g.random.getBytes.Load() > 0 })
 	if s.isolation.TryLock() {
 		s.isolation.Unlock()
 		t.Error("a publisher got the lock")
 	}
 	s.stored.Store(1)
-	if got := g.backlog(r.start.Add(time.Second)); got != time.Second {
+	if got := g.backlog(e.start.Add(time.Second)); got != time.Second {
 		t.Errorf("backlog %v, want 1s", got)
 	}
 	g.random.sample.cold <- block

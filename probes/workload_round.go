@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxBacklog ends a round. Clients time out after this long.
+	// maxBacklog is the backlog that ends a round early, because clients time out after this long.
 	maxBacklog = 5 * time.Second
 	// minBacklogWindow is the shortest time at the end of a round in which the backlog must drain.
 	minBacklogWindow = 4 * time.Second
@@ -24,75 +24,52 @@ const (
 // workloadRound is a running round of Workload.
 type workloadRound struct {
 	*emulator
-	share    float64 // of the workload, which runs
-	duration time.Duration
+	share    float64       // of the workload that runs; see Emulation.Fraction
+	duration time.Duration // including the warm-up
 	backlogs map[*emulatedGroup]backlogSamples
 
-	syncs      *sharedRecorder // of the streams
-	synced     atomic.Bool     // the busiest stream has had its periodic sync
-	syncFsyncs atomic.Int64
+	syncLatency   *sharedRecorder // of the streams' periodic syncs
+	syncFsyncs    atomic.Int64    // periodic syncs, of streams and Raft logs, that had new data to write
+	busiestSynced atomic.Bool     // the busiest stream has had its periodic sync
 }
 
-// run runs the load until the round is over and the busiest stream has been synced, or the backlog is too
-// large.
+// run runs the load until watchBacklog ends it, and returns the measurements. It returns them with an error
+// too, unless ctx is done.
 func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sampler := env.StartSampler()
 	meter := startDemandMeter(w, env.Device)
-	before := w.server.SemaphoreStats()
+	semaphoreBefore := w.server.SemaphoreStats()
+
 	w.startLoad(ctx)
 	w.startTimers(ctx)
-	err := w.watch(ctx, meter)
-	now := time.Now()
-	meter.sample(now)
-	elapsed, stats := now.Sub(w.start), sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(w.server.SemaphoreStats().Sub(before))
-	stats.Cache = w.cache
+	err := w.watchBacklog(ctx, meter)
 
+	end := time.Now()
+	meter.sample(end)
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(w.server.SemaphoreStats().Sub(semaphoreBefore))
+	stats.Cache = w.cache
 	if ctx.Err() != nil {
 		return nil, err
 	}
 
-	round := measure.NewRound(w.start, elapsed, stats, w.utilizations()...)
-	for _, g := range w.active() {
-		backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.subject)
-		backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
-		round.Add(backlog)
-		if g.Rate > 0 {
-			writes := w.latencies(g.latency, g.Rate, g.oldestUnstored, now)
-			round.Add(measure.Latency(metrics.BlockWrite, writes).Of(g.subject))
-		}
-		if g.GetRate > 0 {
-			gets := w.latencies(g.random.getLatency, g.ServerGetRate(), g.oldestUnanswered, now)
-			round.Add(measure.Latency(metrics.Get, gets).Of(g.subject))
-		}
+	round := measure.NewRound(w.start, end.Sub(w.start), stats, w.utilizations()...)
+	for _, g := range w.activeGroups() {
+		round.Add(w.groupMeasurements(g, end)...)
 	}
-	if d := w.syncs.distribution(); d.Count() > 0 {
-		round.Add(measure.Latency(metrics.PeriodicSync, d))
+	if syncs := w.syncLatency.distribution(); syncs.Count() > 0 {
+		round.Add(measure.Latency(metrics.PeriodicSync, syncs))
 	}
 	round.Add(meter.measurements()...)
 	return measure.Rounds{round}, err
 }
 
-// utilizations returns the busy share of the busiest stream so far, for each group that has serial fsyncs.
-func (w *workloadRound) utilizations() (all []measure.Measurement) {
-	for _, g := range w.groups {
-		if w.workload.Server.SerialFsyncs(g.StreamGroup) == 0 {
-			continue
-		}
-		var busy time.Duration
-		for _, s := range g.streams {
-			busy = max(busy, s.busy.elapsed())
-		}
-		share := busy.Seconds() / time.Since(w.start).Seconds()
-		all = append(all, measure.Value(metrics.StreamUtilization, share).Of(g.subject))
-	}
-	return all
-}
-
-// watch samples the backlog until the round ends. A backlog that is too large is a result, not an error.
-func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
+// watchBacklog samples the backlog and the demand until the round ends. The round ends when its duration is
+// over and the busiest stream has been synced, or when a backlog reaches maxBacklog, which is a result and not
+// an error. It returns ErrAborted if the sync is still not done after syncGrace.
+func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) error {
 	w.backlogs = map[*emulatedGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
@@ -105,21 +82,13 @@ func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
 		case <-tick.C:
 		}
 		now := time.Now()
-		elapsed, overloaded := now.Sub(w.start), false
-		for _, g := range w.active() {
-			backlog := g.backlog(now)
-			for len(w.backlogs[g]) < int(elapsed/sampleInterval) { // ticks are dropped if this goroutine is late
-				w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
-			}
-			if backlog >= maxBacklog {
-				w.backlogs[g], overloaded = append(w.backlogs[g], backlog.Seconds()), true
-			}
-		}
+		elapsed := now.Sub(w.start)
+		overloaded := w.sampleBacklogs(now)
 		meter.sampleIfDue(now)
 		switch {
 		case overloaded:
 			return nil
-		case elapsed >= w.duration && w.synced.Load():
+		case elapsed >= w.duration && w.busiestSynced.Load():
 			return nil
 		case elapsed >= w.duration+syncGrace:
 			return ErrAborted
@@ -127,11 +96,88 @@ func (w *workloadRound) watch(ctx context.Context, meter *demandMeter) error {
 	}
 }
 
+// sampleBacklogs records the backlog of each active group, and reports whether any has reached maxBacklog.
+func (w *workloadRound) sampleBacklogs(now time.Time) (overloaded bool) {
+	samplesDue := int(now.Sub(w.start) / sampleInterval)
+	for _, g := range w.activeGroups() {
+		backlog := g.backlog(now)
+		// A ticker drops ticks while its receiver is late, so more than one sample may be due.
+		for len(w.backlogs[g]) < samplesDue {
+			w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
+		}
+		if backlog >= maxBacklog {
+			// The backlog that ends the round must be the last sample, even if none was due.
+			w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
+			overloaded = true
+		}
+	}
+	return overloaded
+}
+
+// utilizations returns, for each group that waits for one fsync at a time, the share of the time so far in
+// which its busiest stream was busy.
+func (w *workloadRound) utilizations() []measure.Measurement {
+	var measured []measure.Measurement
+	for _, g := range w.groups {
+		if w.workload.Server.SerialFsyncs(g.StreamGroup) == 0 {
+			continue
+		}
+		var busy time.Duration
+		for _, s := range g.streams {
+			busy = max(busy, s.busy.elapsed())
+		}
+		utilization := busy.Seconds() / time.Since(w.start).Seconds()
+		measured = append(measured, measure.Value(metrics.StreamUtilization, utilization).Of(g.subject))
+	}
+	return measured
+}
+
+// groupMeasurements returns the backlog of g and the latencies of its messages and gets, in a round that ended
+// at end.
+func (w *workloadRound) groupMeasurements(g *emulatedGroup, end time.Time) []measure.Measurement {
+	backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.subject)
+	backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
+	measured := []measure.Measurement{backlog}
+	if g.Rate > 0 {
+		writes := w.awaitLatencies(g.storeLatency, g.Rate, g.oldestUnstored, end)
+		measured = append(measured, measure.Latency(metrics.BlockWrite, writes).Of(g.subject))
+	}
+	if g.GetRate > 0 {
+		gets := w.awaitLatencies(g.random.getLatency, g.ServerGetRate(), g.oldestUnanswered, end)
+		measured = append(measured, measure.Latency(metrics.Get, gets).Of(g.subject))
+	}
+	return measured
+}
+
+// awaitLatencies waits for the operations that were due before end, and returns the latencies in recorder. The
+// operations are the messages or the gets of a group: rate is their number per second, and oldestDue returns
+// the due time of the oldest unfinished one.
+//
+// It gives up once an operation has waited for maxBacklog. That operation then counts as censored, and the
+// operations behind it as missed.
+func (w *workloadRound) awaitLatencies(
+	recorder *sharedRecorder, rate float64, oldestDue func() time.Time, end time.Time,
+) *measure.Distribution {
+	due := oldestDue()
+	for due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil {
+		time.Sleep(time.Millisecond)
+		due = oldestDue()
+	}
+	latencies := recorder.distribution()
+	if time.Since(due) >= maxBacklog {
+		const censored = 1
+		latencies.Censor(time.Since(w.start).Seconds(), time.Since(due).Seconds(), censored)
+		scheduled := int64(rate * end.Sub(w.start).Seconds())
+		latencies.Missed = max(0, scheduled-latencies.Count()-censored)
+	}
+	return latencies
+}
+
 // backlogSamples are the backlog of a group in seconds, one per sampleInterval.
 type backlogSamples []float64
 
-// final returns the lowest backlog towards the end of the round. A stall drains, so only a backlog that
-// lasts is left.
+// final returns the lasting backlog in seconds, which is the lowest sample towards the end of the round. The
+// backlog of a single stall drains, and so does not count. A backlog that ended the round counts in full.
 func (b backlogSamples) final() float64 {
 	if len(b) == 0 {
 		return 0
@@ -139,33 +185,20 @@ func (b backlogSamples) final() float64 {
 	if last := b[len(b)-1]; last >= maxBacklog.Seconds() {
 		return last
 	}
-	window := max(len(b)/4, min(len(b)/2, int(minBacklogWindow/sampleInterval)), 1)
+	// The window is the last quarter of the round. In a short round it grows to minBacklogWindow, but not
+	// beyond the last half.
+	minWindow := min(int(minBacklogWindow/sampleInterval), len(b)/2)
+	window := max(len(b)/4, minWindow, 1)
 	return slices.Min(b[len(b)-window:])
 }
 
-// latencies returns the latencies of a group's messages or gets, which have a rate per second. It waits for those
-// that were due by end, until the oldest has waited for maxBacklog.
-func (w *workloadRound) latencies(
-	recorder *sharedRecorder, rate float64, oldestDue func() time.Time, end time.Time,
-) *measure.Distribution {
-	due := oldestDue()
-	for ; due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil; due = oldestDue() {
-		time.Sleep(time.Millisecond)
-	}
-	d := recorder.distribution()
-	if time.Since(due) >= maxBacklog {
-		d.Censor(time.Since(w.start).Seconds(), time.Since(due).Seconds(), 1)
-		d.Missed = max(0, int64(rate*end.Sub(w.start).Seconds())-d.Count()-1)
-	}
-	return d
-}
-
-// peakSeries returns samples as a series of about maxSeriesLen values, each the highest of its interval.
+// peakSeries reduces samples, taken once per interval, to a series of about maxSeriesLen values. Each value is
+// the highest of the samples that it replaces.
 func peakSeries(samples []float64, interval time.Duration) *measure.Series {
-	width := max(1, len(samples)/maxSeriesLen)
-	series := &measure.Series{Interval: float64(width) * interval.Seconds(), Values: []float64{}}
-	for part := range slices.Chunk(samples, width) {
-		series.Values = append(series.Values, slices.Max(part))
+	samplesPerValue := max(1, len(samples)/maxSeriesLen)
+	series := &measure.Series{Interval: float64(samplesPerValue) * interval.Seconds(), Values: []float64{}}
+	for chunk := range slices.Chunk(samples, samplesPerValue) {
+		series.Values = append(series.Values, slices.Max(chunk))
 	}
 	return series
 }

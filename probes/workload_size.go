@@ -1,7 +1,7 @@
 package probes
 
-// This file estimates what a replay costs the machine, and scales it down to what is available. No
-// estimate here enters the demand.
+// This file estimates what an emulation costs the machine, and scales it down to what is available. No
+// estimate here enters the measured demand.
 
 import (
 	"cmp"
@@ -18,14 +18,15 @@ import (
 
 const (
 	// The range of Emulation.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
-	minEmulationSample, maxEmulationSample = 16 << 20, 256 << 20
+	minEmulationSample = 16 << 20
+	maxEmulationSample = 256 << 20
 	// maxKeyValues limits the values with which KV buckets are filled beforehand.
 	maxKeyValues = 1_000_000
-	// maxAssets limits the streams and consumers with files, which take 40 s to create at 3,000 IOPS.
+	// maxAssets limits the streams and consumers with files. So many take 40 s to create at 3,000 IOPS.
 	maxAssets = 4000
 )
 
-// CPU seconds of a replay, rounded up from runs on ext4 with two virtual CPUs.
+// The CPU seconds that an emulator uses, rounded up from runs on ext4 with two virtual CPUs.
 const (
 	cpuPerMessage    = 15e-6
 	cpuPerByte       = 4e-9
@@ -46,43 +47,59 @@ func (p Emulation) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxEmulati
 // horizon returns the time for which the streams and their space are planned.
 func (p Emulation) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
 
-// scaled returns the share of the workload that runs. Each stream and consumer keeps its load, until
-// only one of its group is left.
+// scaled returns the workload reduced to its share. Counts shrink together with rates, so each stream and
+// consumer keeps its load, until only one of its group is left.
 func (p Emulation) scaled() workload.Workload {
 	const roundingError = 1e-9
-	part := func(n int) int { return int(math.Ceil(float64(n)*p.share() - roundingError)) }
+	share := p.share()
+	scaleCount := func(n int) int { return int(math.Ceil(float64(n)*share - roundingError)) }
 	w := p.Workload.Clone()
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Rate, g.EraseRate = g.Rate*p.share(), g.EraseRate*p.share()
-		g.GetRate *= p.share()
-		g.Count, g.Keys = part(g.Count), part(g.EffectiveKeys())
+		g.Rate *= share
+		g.EraseRate *= share
+		g.GetRate *= share
+		g.Keys = scaleCount(g.EffectiveKeys())
+		g.Count = scaleCount(g.Count)
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
-			c.Count, c.ReplayRate = part(c.Count), c.ReplayRate*p.share()
+			c.Count = scaleCount(c.Count)
+			c.ReplayRate *= share
 		}
-		if size, known := p.Workload.Streams[i].FullSize(); known && p.share() < 1 { // it holds as many seconds
-			g.Stored = units.Size(float64(size) * p.share())
+		// The size shrinks with the rate, so that the streams hold the messages of the same period.
+		if size, known := p.Workload.Streams[i].FullSize(); known && share < 1 {
+			g.Stored = units.Size(float64(size) * share)
 		}
 	}
 	return w
 }
 
-// running returns the part of the workload that runs: scaled, with no more keys than can be filled in.
+// running returns the part of the workload that runs: scaled, with no more keys than the prefill can store.
+// The groups with keys get equal parts of that limit.
 func (p Emulation) running() workload.Workload {
 	w := p.scaled()
-	buckets := max(1, workload.Sum(w, func(g workload.StreamGroup) int { return min(1, g.Keys) }))
+	groupsWithKeys := 0
+	for _, g := range w.Streams {
+		if g.Keys > 0 {
+			groupsWithKeys++
+		}
+	}
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		values := min(maxKeyValues, int(p.sampleBytes()/g.RecordSize())) / buckets
-		g.Keys = min(g.Keys, max(1, values/cmp.Or(g.Config.MaxMsgsPerSubject, 1)))
+		totalValues := min(maxKeyValues, int(p.sampleBytes()/g.RecordSize()))
+		groupValues := totalValues / max(1, groupsWithKeys)
+		maxKeys := max(1, groupValues/valuesPerKey(*g))
+		g.Keys = min(g.Keys, maxKeys)
 	}
 	return w
 }
+
+// valuesPerKey returns the number of values that the prefill stores for each key of g.
+func valuesPerKey(g workload.StreamGroup) int { return cmp.Or(g.Config.MaxMsgsPerSubject, 1) }
 
 // keyBytes returns the size of the values with which the KV buckets of g are filled.
 func keyBytes(g workload.StreamGroup) int64 {
-	return int64(g.Keys) * int64(cmp.Or(g.Config.MaxMsgsPerSubject, 1)) * g.RecordSize()
+	return int64(g.Keys) * int64(valuesPerKey(g)) * g.RecordSize()
 }
 
 // retainedBytes returns the most bytes of new messages that the streams of g keep.
@@ -90,140 +107,192 @@ func retainedBytes(g workload.StreamGroup) int64 {
 	return int64(g.ByteRate() * workload.ColdAge.Seconds())
 }
 
-// assets returns the number of streams and consumers of g that have files.
-func assets(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
+// assetsWithFiles returns the number of streams and consumers of g that have files.
+func assetsWithFiles(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
 
-// streamBytes returns the most bytes of messages that a stream of g with the given content holds.
+// streamBytes returns the most bytes of messages that one stream of g holds, if it starts with content.
 func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
-	bytes := (content.Prefill+2*g.BatchSize())*g.RecordSize() + 2*keyBytes(g)/int64(g.Count)
-	if content.Limit > 0 {
+	// For headroom, the stream gets two more batches, and twice the space of its keys' values.
+	messages := content.Prefill + 2*g.BatchSize()
+	bytes := messages*g.RecordSize() + 2*keyBytes(g)/int64(g.Count)
+	if content.Limit > 0 { // the stream is full, and does not grow
 		return bytes
 	}
 	bytes += retainedBytes(g) / int64(g.Count)
-	return min(bytes, cmp.Or(int64(g.Config.MaxBytes), bytes))
+	if g.Config.MaxBytes != 0 {
+		return min(bytes, int64(g.Config.MaxBytes))
+	}
+	return bytes
 }
 
-// similarStreams are streams of a group that need no more than the first of them.
+// similarStreams are consecutive streams of a group, which the estimates treat as copies of the first.
 type similarStreams struct {
 	workload.StreamGroup
-	count     int64
+	count     int64 // of the similar streams; Count is that of the whole group
 	blockSize int64
-	content   workload.SteadyState // of the first
+	content   workload.SteadyState // of the first stream
 }
 
-// sampleStreams divides the streams of w into a few sets. That works because a later stream of a group needs no
-// more than an earlier one.
-func sampleStreams(w workload.Workload, horizon time.Duration) (sets []similarStreams) {
-	const samples = 16
+// similarStreamSets divides the streams of w into sets, so that an estimate need not visit each of many streams.
+// The estimate stays an upper bound, because a later stream of a group needs no more than an earlier stream.
+func similarStreamSets(w workload.Workload, horizon time.Duration) []similarStreams {
+	const growthDivisor = 16 // sets grow: each has 1/16 as many streams as precede it, and at least one
+	var sets []similarStreams
 	for i, g := range w.Streams {
-		blockSize := int64(natsfs.StreamBlockSize(limitsOf(w.Server, g)))
-		perBlock := max(1, blockSize/g.RecordSize())
+		blockSize := streamBlockSize(w.Server, g)
+		messagesPerBlock := max(1, blockSize/g.RecordSize())
 		for position := 0; position < g.Count; {
-			count := min(max(1, position/samples), g.Count-position)
-			sets = append(sets, similarStreams{g, int64(count), blockSize, w.SteadyState(i, position, perBlock, horizon)})
+			count := max(1, position/growthDivisor)
+			count = min(count, g.Count-position)
+			sets = append(sets, similarStreams{
+				StreamGroup: g,
+				count:       int64(count),
+				blockSize:   blockSize,
+				content:     w.SteadyState(i, position, messagesPerBlock, horizon),
+			})
 			position += count
 		}
 	}
 	return sets
 }
 
-// written returns the bytes that each of the streams writes within horizon.
-func (s similarStreams) written(horizon time.Duration) int64 {
-	return int64(s.ByteRate()*horizon.Seconds())/int64(s.Count) + s.BatchSize()*s.RecordSize()
+// writtenPerStream returns the most bytes that each of the streams writes within horizon.
+func (s similarStreams) writtenPerStream(horizon time.Duration) int64 {
+	groupBytes := int64(s.ByteRate() * horizon.Seconds())
+	batchBytes := s.BatchSize() * s.RecordSize()
+	return groupBytes/int64(s.Count) + batchBytes
 }
 
-// emulationFootprint returns the space for the streams, their Raft logs, the blocks that wait to be
-// compacted or removed, and the small files.
-func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
-	const filesPerAsset, bytesPerFile, slack = 24, 4096, 16 << 20
-	all := Footprint{Files: 64 + int64(workload.Sum(w, assets))*filesPerAsset}
-	for _, s := range sampleStreams(w, horizon) {
-		written := s.written(horizon)
-		bytes := streamBytes(s.StreamGroup, s.content)
-		if s.content.Limit > 0 { // a block keeps its deleted and erased messages until its last one is deleted
-			bytes += min(s.blockSize, s.content.Skipped*s.RecordSize()+written)
-			bytes += int64(float64(written) * s.EraseRate / s.Rate)
-		} else {
-			bytes += bytes/4 + min(2*max(bytes, written), slack)
-		}
-		if s.Replicated() {
-			bytes += min(2*written, slack)
-		}
-		all = all.Plus(Footprint{s.count * bytes, 2 * s.count * bytes / (1 << 20)})
+// spacePerStream returns the most bytes that each of the streams takes on the volume within horizon: its
+// messages, the deleted messages that are still in blocks, and its Raft log.
+func (s similarStreams) spacePerStream(horizon time.Duration) int64 {
+	const maxSlack = 16 << 20 // for blocks that wait to be compacted or removed
+	written := s.writtenPerStream(horizon)
+	bytes := streamBytes(s.StreamGroup, s.content)
+	if s.content.Limit > 0 {
+		// A block keeps its deleted and erased messages until its last message is deleted.
+		deleted := min(s.blockSize, s.content.Skipped*s.RecordSize()+written)
+		erased := int64(float64(written) * s.EraseRate / s.Rate)
+		bytes += deleted + erased
+	} else {
+		turnover := max(bytes, written)
+		bytes += bytes/4 + min(2*turnover, maxSlack)
 	}
-	all.Bytes += all.Files * bytesPerFile
-	return all
+	if s.Replicated() {
+		raftLog := min(2*written, maxSlack)
+		bytes += raftLog
+	}
+	return bytes
 }
 
-// A stream uses its oldest block, its newest and that of its Raft log. nats-server drops their buffers at every
-// garbage collection and loads new ones, so each exists several times. Workloads of 4, 20 and 200 streams peaked
-// at 9 to 11 buffers per stream (one run each). Others of 100 and 365 streams used about half as many.
-const buffersPerStream, buffersPerReader = 10, 3
+// emulationFootprint returns the space for the streams of w, with their Raft logs and the small files.
+func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
+	const (
+		serverFiles   = 64
+		filesPerAsset = 24
+		filesPerMiB   = 2 // for the blocks
+		bytesPerFile  = 4096
+	)
+	total := Footprint{Files: serverFiles + int64(workload.Sum(w, assetsWithFiles))*filesPerAsset}
+	for _, set := range similarStreamSets(w, horizon) {
+		bytes := set.count * set.spacePerStream(horizon)
+		total = total.Plus(Footprint{Bytes: bytes, Files: filesPerMiB * bytes / (1 << 20)})
+	}
+	total.Bytes += total.Files * bytesPerFile
+	return total
+}
 
-// emulationMemory returns the bytes for the block buffers, the new messages in the page cache, the subject indexes
-// and the Raft groups.
-func emulationMemory(w workload.Workload, horizon time.Duration) (bytes int64) {
-	const perAsset, perWatcher, perKey = 256 << 10, 16 << 10, 800
-	for _, s := range sampleStreams(w, horizon) {
+// The block buffers in the heap. A stream uses its oldest block, its newest block and the newest block of its
+// Raft log. nats-server drops their buffers at every garbage collection and loads new ones, so each exists
+// several times. Workloads of 4, 20 and 200 streams peaked at 9 to 11 buffers per stream (one run each). Others
+// of 100 and 365 streams used about half as many.
+const (
+	buffersPerStream = 10
+	buffersPerReader = 3 // more, for each reader of old blocks
+)
+
+// emulationMemory returns the bytes for the block buffers, the new messages in the page cache, the subject
+// indexes and the Raft groups.
+func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
+	const (
+		bytesPerAsset    = 256 << 10
+		bytesPerConsumer = 16 << 10 // besides one message
+		bytesPerKey      = 800
+	)
+	var bytes int64
+	for _, set := range similarStreamSets(w, horizon) {
 		buffers := int64(buffersPerStream)
-		for _, cursor := range s.content.Cursors {
+		for _, cursor := range set.content.Cursors {
 			if cursor.Rate > 0 {
 				buffers += buffersPerReader
 			}
 		}
-		content := max(streamBytes(s.StreamGroup, s.content), s.written(horizon))
-		bytes += s.count * buffers * min(s.blockSize, content)
+		// A small stream does not fill a block.
+		contentBytes := max(streamBytes(set.StreamGroup, set.content), set.writtenPerStream(horizon))
+		bufferBytes := min(set.blockSize, contentBytes)
+		bytes += set.count * buffers * bufferBytes
 	}
 	for _, g := range w.Streams {
 		bytes += retainedBytes(g)
-		bytes += keyBytes(g) + int64(g.Keys)*perKey
-		bytes += int64(assets(g))*perAsset + int64(g.ConsumerCount())*(perWatcher+int64(g.Size))
+		bytes += keyBytes(g) + int64(g.Keys)*bytesPerKey
+		bytes += int64(assetsWithFiles(g)) * bytesPerAsset
+		bytes += int64(g.ConsumerCount()) * (bytesPerConsumer + int64(g.Size))
 	}
 	return bytes
 }
 
 // emulationCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
 func emulationCPUs(g workload.StreamGroup) float64 {
-	messages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
+	forMessages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
 	for _, c := range g.Consumers {
-		messages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
+		forMessages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
 	}
-	consumers := g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
-	return messages + consumers + float64(assets(g))*cpuPerAsset
+	forConsumers := g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
+	forAssets := float64(assetsWithFiles(g)) * cpuPerAsset
+	return forMessages + forConsumers + forAssets
 }
 
-// readersPerMessage returns the most consumers that receive a message of g on average.
-func readersPerMessage(g workload.StreamGroup) (readers float64) {
+// readersPerMessage returns an upper bound on the mean number of consumers that receive a message of g.
+func readersPerMessage(g workload.StreamGroup) float64 {
+	var readers float64
 	for _, c := range g.Consumers {
-		readers += min(c.EffectiveFanout(), math.Ceil(float64(c.Count)/float64(g.Count)))
+		consumersPerStream := math.Ceil(float64(c.Count) / float64(g.Count))
+		readers += min(c.EffectiveFanout(), consumersPerStream)
 	}
 	return readers
 }
 
 // stateWriteRate returns an upper bound on the state writes per second of the consumers of g.
 func stateWriteRate(g workload.StreamGroup) float64 {
-	return min(2*g.Rate*readersPerMessage(g), float64(g.DurableConsumers())/natsfs.StateWriteInterval.Seconds())
+	const updatesPerDelivery = 2 // the delivery and its ack
+	updates := updatesPerDelivery * g.Rate * readersPerMessage(g)
+	oncePerInterval := float64(g.DurableConsumers()) / natsfs.StateWriteInterval.Seconds()
+	return min(updates, oncePerInterval)
 }
 
-// setupTimeout returns the time allowed to create the streams and consumers.
+// setupTimeout returns the time allowed to create and fill the streams and consumers of w.
 func setupTimeout(w workload.Workload) time.Duration {
-	const base, perAsset = 30 * time.Second, 20 * time.Millisecond
-	return base + time.Duration(workload.Sum(w, assets))*perAsset + maxPrefillTime
+	const (
+		base     = 30 * time.Second
+		perAsset = 20 * time.Millisecond
+	)
+	return base + time.Duration(workload.Sum(w, assetsWithFiles))*perAsset + maxPrefillTime
 }
 
-// emulationCloseTimeout returns the time allowed to stop them, which includes the writes still in flight.
+// emulationCloseTimeout returns the time allowed to stop the streams and consumers of w, including the writes
+// that are still in flight.
 func emulationCloseTimeout(w workload.Workload) time.Duration {
-	return grace + time.Duration(workload.Sum(w, assets))*groupSetupTime
+	return grace + time.Duration(workload.Sum(w, assetsWithFiles))*groupSetupTime
 }
 
 // footprint returns the space for the streams and for the samples of their old blocks.
 func (p Emulation) footprint() Footprint {
-	all := emulationFootprint(p.running(), p.horizon())
+	total := emulationFootprint(p.running(), p.horizon())
 	for _, spec := range p.randomReadSpecs() {
-		all = all.Plus(spec.blocks.footprint())
+		total = total.Plus(spec.blocks.footprint())
 	}
-	all.Bytes += all.Bytes / 10 // a file system may preallocate space, and free it late
-	return all
+	total.Bytes += total.Bytes / 10 // a file system may preallocate space, and free it late
+	return total
 }
 
 // memory returns the bytes for the streams, and for the blocks of the samples that are cached or being loaded.
@@ -231,92 +300,124 @@ func (p Emulation) memory() int64 {
 	w := p.running()
 	bytes := emulationMemory(w, p.horizon())
 	for i, spec := range p.randomReadSpecs() {
+		cached := spec.blocks.cachedBlocks * spec.blocks.blockBytes
+		// Each stream loads one block at a time.
 		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxEmulationSample)
-		bytes += spec.blocks.cachedBlocks*spec.blocks.blockBytes + loading*buffersPerReader
+		bytes += cached + loading*buffersPerReader
 	}
 	return bytes
 }
 
-// cpus returns the number of CPUs that the replay keeps busy.
-func (p Emulation) cpus() (cpus float64) {
+// cpus returns the number of CPUs that the emulation keeps busy.
+func (p Emulation) cpus() float64 {
 	specs := p.randomReadSpecs()
+	var cpus float64
 	for i, g := range p.running().Streams {
-		spec, gets := specs[i], g.ServerGetRate()
-		coldLoads := gets*spec.gets.cold + g.Rate*spec.puts.cold
-		cachedLoads := gets*spec.gets.cached + g.Rate*spec.puts.cached
-		loading := (coldLoads*cpuPerColdByte + cachedLoads*cpuPerCachedByte) * float64(spec.blocks.blockBytes)
-		// A stream loads one block at a time.
-		cpus += emulationCPUs(g) + gets*cpuPerGet + min(loading, float64(g.Count))
+		spec := specs[i]
+		getRate := g.ServerGetRate()
+		coldLoadRate := getRate*spec.gets.cold + g.Rate*spec.puts.cold
+		cachedLoadRate := getRate*spec.gets.cached + g.Rate*spec.puts.cached
+		forLoads := (coldLoadRate*cpuPerColdByte + cachedLoadRate*cpuPerCachedByte) * float64(spec.blocks.blockBytes)
+		forLoads = min(forLoads, float64(g.Count)) // each stream loads one block at a time
+		cpus += emulationCPUs(g) + getRate*cpuPerGet + forLoads
 	}
 	return cpus
 }
 
-// info adds what a replay needs to i.
-func (p Emulation) info(i Info) Info {
+// addNeeds returns the Info of a probe with the needs of its emulation added.
+func (p Emulation) addNeeds(info Info) Info {
 	w := p.running()
-	i.Footprint = i.Footprint.Plus(p.footprint())
-	i.Memory += p.memory()
-	i.ParallelIO += workload.Sum(w, assets)
-	i.Overhead += setupTimeout(w) + emulationCloseTimeout(w)
-	i.NeedsCanary = true
-	i.Fraction, i.LimitedBy = p.Fraction, p.LimitedBy
-	return i
+	info.Footprint = info.Footprint.Plus(p.footprint())
+	info.Memory += p.memory()
+	info.ParallelIO += workload.Sum(w, assetsWithFiles)
+	info.Overhead += setupTimeout(w) + emulationCloseTimeout(w)
+	info.NeedsCanary = true
+	info.Fraction = p.Fraction
+	info.LimitedBy = p.LimitedBy
+	return info
 }
 
-// lacksSpace reports whether the replay needs more than the volume has.
+// lacksSpace reports whether the emulation needs more space than the volume has.
 func (p Emulation) lacksSpace(limits Limits) bool {
 	bytes := p.footprint().Bytes
-	if limits.Thin { // a pool does not get back the blocks of the other steps
+	if limits.Thin { // a thin pool does not get back the blocks that the other large steps of a run have used
 		const largeSteps = 3
 		bytes *= largeSteps
 	}
 	return limits.Volume > 0 && bytes > limits.Volume
 }
 
-// shortage returns the first resource that is too small for the replay, or "".
+// shortage returns the first resource that is too small for the emulation, or "".
 func (p Emulation) shortage(limits Limits) measure.Resource {
+	availableCPUs := cmp.Or(limits.CPUs, assumedCPUs)
 	switch {
-	case p.cpus() > measure.CPUBudget*cmp.Or(limits.CPUs, assumedCPUs):
+	case p.cpus() > measure.CPUBudget*availableCPUs:
 		return measure.ResourceCPUs
 	case p.lacksSpace(limits):
 		return measure.ResourceSpace
-	case workload.Sum(p.running(), assets) > maxAssets:
+	case workload.Sum(p.running(), assetsWithFiles) > maxAssets:
 		return measure.ResourceSetupTime
 	}
 	return ""
 }
 
-// Fit implements Fitter. It lowers Fraction until the replay is within limits. It returns a caveat only
-// if there are too many keys, because reports state the fraction with the demand.
+// Fit implements Fitter. It lowers SampleBytes and then Fraction until the emulation is within limits. It
+// returns a caveat only if some keys are left out, because reports already state the fraction with the demand.
 //
-// It ignores the memory, so that the runner refuses a replay that lacks it. A container's limit often allows only a
-// small part of the load, and a volume on which the whole load failed has passed under 15% of it.
+// It ignores limits.Memory, so the runner refuses an emulation that lacks memory. Scaling down would hide
+// failures: a container's limit often allows only a small part of the load, and a volume that failed under the
+// whole load has passed under 15% of it.
 func (p *Emulation) Fit(limits Limits) string {
-	const step, minFraction = 0.9, 1e-5
 	p.Duration = limits.Time
-	for p.lacksSpace(limits) && p.sampleBytes() > minEmulationSample { // a smaller sample keeps the load
+	// The sample shrinks first, because that does not lower the load.
+	for p.lacksSpace(limits) && p.sampleBytes() > minEmulationSample {
 		p.SampleBytes = p.sampleBytes() / 2
 	}
-	for p.share() > minFraction {
-		short := p.shortage(limits)
-		if short == "" {
-			break
-		}
-		p.Fraction, p.LimitedBy = units.RoundSignificant(step*p.share(), 2), short
-	}
-	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
-	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 { // each keeps its full rate
-		p.Fraction = streams / float64(busiest.Count)
-	}
-	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
-	if running := keys(p.running()); running < keys(p.scaled()) {
-		return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",
-			units.Comma(running), units.Comma(keys(p.Workload)))
-	}
-	return ""
+	p.lowerFraction(limits)
+	p.roundFractionToStreams()
+	return p.keysCaveat()
 }
 
-// largestGroup returns the first of the groups of w that have the most of a quantity.
-func largestGroup[T cmp.Ordered](w workload.Workload, of func(workload.StreamGroup) T) workload.StreamGroup {
-	return slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int { return cmp.Compare(of(a), of(b)) })
+// lowerFraction lowers Fraction in steps of about a tenth, until no resource is too small.
+func (p *Emulation) lowerFraction(limits Limits) {
+	const (
+		step        = 0.9
+		digits      = 2
+		minFraction = 1e-5
+	)
+	for p.share() > minFraction {
+		resource := p.shortage(limits)
+		if resource == "" {
+			return
+		}
+		p.Fraction = units.RoundSignificant(step*p.share(), digits)
+		p.LimitedBy = resource
+	}
+}
+
+// roundFractionToStreams rounds Fraction down to a whole number of streams of the busiest group, so that each of
+// those streams runs at its full rate. It changes nothing if that would leave no stream.
+func (p *Emulation) roundFractionToStreams() {
+	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
+	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 {
+		p.Fraction = streams / float64(busiest.Count)
+	}
+}
+
+// keysCaveat returns a caveat if the prefill stores fewer keys than the scaled workload has, and otherwise "".
+func (p Emulation) keysCaveat() string {
+	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
+	stored := keys(p.running())
+	if stored >= keys(p.scaled()) {
+		return ""
+	}
+	return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",
+		units.Comma(stored), units.Comma(keys(p.Workload)))
+}
+
+// largestGroup returns the group of w with the highest quantity. Of several such groups, it returns the first.
+func largestGroup[T cmp.Ordered](w workload.Workload, quantity func(workload.StreamGroup) T) workload.StreamGroup {
+	return slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int {
+		return cmp.Compare(quantity(a), quantity(b))
+	})
 }

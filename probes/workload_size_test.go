@@ -30,7 +30,7 @@ func TestEmulationFit(t *testing.T) {
 	}
 }
 
-// A replay that is scaled down keeps every group, and the ratios of their rates.
+// An emulation that is scaled down keeps every group, and the ratios of their rates.
 func TestEmulationFitsGroups(t *testing.T) {
 	p := Emulation{Workload: MixedGroups()}
 	p.Workload.Streams[0].Rate = 500_000
@@ -45,13 +45,13 @@ func TestEmulationFitsGroups(t *testing.T) {
 	}
 }
 
-// A replay may use all the space, because the steps of a run take turns.
+// An emulation may use all the space, because the steps of a run take turns.
 func TestEmulationIsNotScaledWhileItFits(t *testing.T) {
-	emulator := Emulation{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
+	emulation := Emulation{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
 	for _, p := range []interface {
 		Probe
 		Fitter
-	}{&Workload{emulator}, &Failover{emulator}} {
+	}{&Workload{emulation}, &Failover{emulation}} {
 		needed := p.Info().Footprint.Bytes
 		p.Fit(Limits{Volume: needed})
 		if fraction := p.Info().Fraction; fraction != 0 {

@@ -12,7 +12,7 @@ import (
 	"storebench/profiles/workload"
 )
 
-// emulatedStream is one stream of a replay.
+// emulatedStream is one stream of an emulator.
 type emulatedStream struct {
 	*emulator
 	*jsload.Stream
@@ -20,39 +20,53 @@ type emulatedStream struct {
 	store     *natsfs.Store
 	log       opLog[streamOp]
 	consumers []*emulatedConsumer
-	stored    atomic.Int64 // messages, which are stored in the order of their numbers
-	busy      *busyClock   // nil unless the stream waits for one fsync at a time
+	// stored counts the messages stored since the start of the load. They are stored in order, so it is also
+	// the number of the next message.
+	stored   atomic.Int64
+	answered atomic.Int64 // counts the gets in the same way
+	busy     *busyClock   // nil unless the stream waits for one fsync at a time
 
-	// isolation keeps gets and writes apart (isolateMu in nats-server's stream.go), so a slow get blocks publishers.
+	// isolation keeps gets and writes apart (isolateMu in nats-server's stream.go), so a slow get blocks
+	// publishers.
 	isolation sync.RWMutex
-	answered  atomic.Int64 // gets
 
-	blockSize int64
-	steady    workload.SteadyState
-	prefilled uint64 // the last sequence before the load
+	blockSize     int64
+	steady        workload.SteadyState
+	lastPrefilled uint64 // the last sequence before the load
 
-	mu      sync.Mutex
-	readers map[uint64]int // by sequence, the consumers that a message waits for if acks remove it
+	mu sync.Mutex
+	// awaitedAcks has, by sequence, the number of consumers that have yet to acknowledge a message. It is
+	// empty unless acks remove messages.
+	awaitedAcks map[uint64]int
 }
 
-// streamOp stores a message, or removes one if seq is set.
+// streamOp stores a message or, if removeSeq is set, removes one.
 type streamOp struct {
-	number  int64 // of the message in its stream, from 0
-	slot    int64
+	number  int64 // of the message in its stream, from 0 at the start of the load
+	slot    int64 // see jsload.Stream
 	subject string
 	due     time.Time
 	source  blockSource // of the value that a put replaces
 
-	seq   uint64
-	erase bool
+	removeSeq uint64
+	erase     bool // remove the message with EraseMsg
 }
 
 // newEmulatedStream returns a stream with its consumers, none of them opened yet.
-func newEmulatedStream(r *emulator, stream *jsload.Stream) *emulatedStream {
-	s := &emulatedStream{emulator: r, Stream: stream, group: r.groups[stream.GroupIndex], readers: map[uint64]int{}}
-	s.blockSize = int64(natsfs.StreamBlockSize(limitsOf(r.workload.Server, s.Group)))
-	s.steady = r.workload.SteadyState(s.GroupIndex, s.Position, max(1, s.blockSize/s.RecordSize()), r.horizon)
-	s.log.encode, s.log.apply = s.encode, s.apply
+func newEmulatedStream(e *emulator, stream *jsload.Stream) *emulatedStream {
+	s := &emulatedStream{
+		emulator:    e,
+		Stream:      stream,
+		group:       e.groups[stream.GroupIndex],
+		blockSize:   streamBlockSize(e.workload.Server, stream.Group),
+		awaitedAcks: map[uint64]int{},
+	}
+	s.steady = e.workload.SteadyState(s.GroupIndex, s.Position, s.messagesPerBlock(), e.horizon)
+	s.log.encode = s.encode
+	s.log.apply = s.apply
+	if e.workload.Server.SerialFsyncs(s.Group) > 0 {
+		s.busy = &busyClock{}
+	}
 	for _, c := range stream.Consumers {
 		s.consumers = append(s.consumers, newEmulatedConsumer(s, c))
 	}
@@ -63,23 +77,43 @@ func newEmulatedStream(r *emulator, stream *jsload.Stream) *emulatedStream {
 func limitsOf(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig {
 	c := g.Config
 	return natsfs.StoreConfig{
-		Retention: natsfs.Retention(c.Retention), MaxBytes: int64(c.MaxBytes), MaxMsgs: int64(c.MaxMsgs),
-		MaxAge: time.Duration(c.MaxAge), PerSubject: c.MaxMsgsPerSubject, Cipher: natsfs.Cipher(server.Cipher),
+		Retention:  natsfs.Retention(c.Retention),
+		MaxBytes:   int64(c.MaxBytes),
+		MaxMsgs:    int64(c.MaxMsgs),
+		MaxAge:     time.Duration(c.MaxAge),
+		PerSubject: c.MaxMsgsPerSubject,
+		Cipher:     natsfs.Cipher(server.Cipher),
 	}
 }
 
-// storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment
-// in nats-server's stream.go). One limit on its messages stands in for those on their bytes, number and age, which
-// all delete the oldest. Any other stream has its size capped, so that the footprint is bounded.
+// streamBlockSize returns the block size in bytes that nats-server chooses for the streams of g.
+func streamBlockSize(server workload.Server, g workload.StreamGroup) int64 {
+	return int64(natsfs.StreamBlockSize(limitsOf(server, g)))
+}
+
+func (s *emulatedStream) messagesPerBlock() int64 { return max(1, s.blockSize/s.RecordSize()) }
+func (s *emulatedStream) waitsForFsync() bool     { return s.workload.Server.WaitsForFsync(s.Group) }
+func (s *emulatedStream) syncsEachMessage() bool  { return s.workload.Server.SyncsEachMessage(s.Group) }
+
+// storeConfig returns the settings that a server gives the stream's store (addStreamWithAssignment in
+// nats-server's stream.go), with its limits lowered to the part of the stream that is emulated.
 func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
-	g, cfg := s.Group, limitsOf(s.workload.Server, s.Group)
-	cfg.Name, cfg.Subjects, cfg.Key = s.Name, []string{s.Prefix + ".>"}, s.key
-	cfg.BlockSize, cfg.Compression = uint64(s.blockSize), natsfs.Compression(g.Config.Compression)
-	cfg.SyncAlways, cfg.AsyncFlush = s.waitsForFsync(), g.Replicated() || g.Async()
+	g := s.Group
+	cfg := limitsOf(s.workload.Server, g)
+	cfg.Name = s.Name
+	cfg.Subjects = []string{s.Prefix + ".>"}
+	cfg.Key = s.key
+	cfg.BlockSize = uint64(s.blockSize)
+	cfg.Compression = natsfs.Compression(g.Config.Compression)
+	cfg.SyncAlways = s.waitsForFsync()
+	cfg.AsyncFlush = g.Replicated() || g.Async()
 	cfg.LogBacked = g.Replicated() && !s.syncsEachMessage()
-	cfg.MaxBytes = streamBytes(g, s.steady)
 	if s.steady.Limit > 0 {
-		cfg.MaxMsgs, cfg.MaxBytes = max(s.steady.Limit, int64(s.Keys)), 0
+		// max_bytes, max_msgs and max_age all delete the oldest message, so MaxMsgs stands in for any of them.
+		cfg.MaxMsgs = max(s.steady.Limit, int64(s.Keys))
+		cfg.MaxBytes = 0
+	} else {
+		cfg.MaxBytes = streamBytes(g, s.steady) // keeps the stream within its footprint
 	}
 	if s.steady.Prefill > 0 {
 		cfg.MaxAge = 0
@@ -87,21 +121,22 @@ func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
 	return cfg
 }
 
-func (s *emulatedStream) waitsForFsync() bool    { return s.workload.Server.WaitsForFsync(s.Group) }
-func (s *emulatedStream) syncsEachMessage() bool { return s.workload.Server.SyncsEachMessage(s.Group) }
-
-// open opens the store, completes its content, and starts its Raft group.
-func (s *emulatedStream) open(ctx context.Context, p *prefiller) (err error) {
-	if s.store, err = s.server.OpenStream(s.storeConfig()); err != nil {
+// open opens the store that fillOld has left, adds the newest messages, and starts the stream's Raft group if
+// it is replicated.
+func (s *emulatedStream) open(ctx context.Context, filler *prefiller) error {
+	var err error
+	s.store, err = s.server.OpenStream(s.storeConfig())
+	if err != nil {
 		return err
 	}
-	if err := s.fillNew(ctx, p); err != nil {
+	if err := s.fillNew(ctx, filler); err != nil {
 		return fmt.Errorf("fill stream %d: %w", s.Index, err)
 	}
-	if s.Group.Replicated() {
-		s.log.snapshot = s.store.Snapshot
-		s.log.group, err = s.server.StartSoloGroup(ctx, "S-"+s.Name, natsfs.StreamSnapshots, &s.log, s.check)
+	if !s.Group.Replicated() {
+		return nil
 	}
+	s.log.snapshot = s.store.Snapshot
+	s.log.raft, err = s.server.StartSoloGroup(ctx, "S-"+s.Name, natsfs.StreamSnapshots, &s.log, s.failOn)
 	return err
 }
 
@@ -109,53 +144,71 @@ func (s *emulatedStream) open(ctx context.Context, p *prefiller) (err error) {
 // apply if each write is synced, because the messages would then share fsyncs.
 const publishTick = 10 * time.Millisecond
 
-// due returns when the stream's message n is due. The streams of a group take turns, one batch at a time.
-func (s *emulatedStream) due(n int64) time.Time {
-	g, batch := s.group, s.group.BatchSize()
-	earlier := (n/batch*int64(g.Count) + int64(s.Position)) * batch
-	after := timeFor(earlier, g.Rate)
+// messageDue returns when the stream's message n is due. The streams of a group take turns, one batch at a
+// time, and all messages of a batch are due together.
+func (s *emulatedStream) messageDue(n int64) time.Time {
+	g := s.group
+	batchSize := g.BatchSize()
+	turnsTaken := n / batchSize
+	earlierBatches := turnsTaken*int64(g.Count) + int64(s.Position) // of the whole group
+	offset := timeFor(earlierBatches*batchSize, g.Rate)
 	if !s.waitsForFsync() {
-		after = after.Truncate(publishTick)
+		offset = offset.Truncate(publishTick)
 	}
-	return s.start.Add(after)
+	return s.start.Add(offset)
 }
 
-// timeFor returns the time that a number of operations take at a rate per second. It is decades at a rate of 0.
+// timeFor returns the time that a number of operations take at a rate per second. At a rate of 0, it returns
+// decades.
 func timeFor(operations int64, rate float64) time.Duration {
 	const never = 1e9 // seconds; keeps a tiny rate within the range of a Duration
 	if rate == 0 {
 		return never * time.Second
 	}
-	return time.Duration(min(float64(operations)/rate, never) * float64(time.Second))
+	seconds := min(float64(operations)/rate, never)
+	return time.Duration(seconds * float64(time.Second))
 }
 
-// The most that a stream keeps queued for its Raft log. Later messages wait without using memory,
-// and that time counts in their latency. A quarter leaves space for the entries that remove them.
+// The limits on the messages that are queued for Raft logs. Later messages wait without using memory, and the
+// wait counts in their latency.
 const (
+	// maxQueuedMessages is per stream. The rest of MaxUnapplied is left for the entries that remove messages.
 	maxQueuedMessages = natsfs.MaxUnapplied / 4
-	maxQueuedBytes    = 64 << 20 // over all streams
+	// maxQueuedBytes is for all streams together.
+	maxQueuedBytes = 64 << 20
 )
 
-// publish submits the stream's messages as they fall due, until ctx is done.
+// queueLimit returns the most messages that the stream may have submitted but not stored. It allows at least
+// one batch.
+func (s *emulatedStream) queueLimit() int64 {
+	bytesPerStream := maxQueuedBytes / int64(len(s.emulator.streams))
+	messages := min(maxQueuedMessages, bytesPerStream/int64(s.Group.Size))
+	return max(messages, s.Group.BatchSize())
+}
+
+// publish submits the stream's messages as they fall due, until ctx is done. It is an open loop: a slow
+// volume does not move the due times, from which the latency is measured.
 func (s *emulatedStream) publish(ctx context.Context) error {
-	batch := s.Group.BatchSize()
-	maxQueued := max(batch, min(maxQueuedMessages, maxQueuedBytes/int64(len(s.streams))/int64(s.Group.Size)))
-	var woke time.Time
-	for next := int64(0); ctx.Err() == nil; {
-		if wait := time.Until(s.due(next)); wait > 0 {
+	batchSize := s.Group.BatchSize()
+	queueLimit := s.queueLimit()
+	var next int64 // the number of the next message
+	var lastWakeup time.Time
+	for ctx.Err() == nil {
+		if wait := time.Until(s.messageDue(next)); wait > 0 {
 			_ = sleep(ctx, wait) // the loop checks ctx
-			woke = time.Now()
+			lastWakeup = time.Now()
 			continue
 		}
-		if next+batch-s.stored.Load() > maxQueued {
+		queued := next - s.stored.Load()
+		if queued+batchSize > queueLimit {
 			_ = sleep(ctx, publishTick)
 			continue
 		}
-		ops := make([]streamOp, batch)
+		ops := make([]streamOp, batchSize)
 		for i := range ops {
 			ops[i] = s.publishOp(next)
-			if woke.After(ops[i].due) { // a late wakeup is not the volume's fault
-				ops[i].due = woke
+			if lastWakeup.After(ops[i].due) { // a late wakeup is not the volume's fault
+				ops[i].due = lastWakeup
 			}
 			next++
 		}
@@ -168,125 +221,145 @@ func (s *emulatedStream) publish(ctx context.Context) error {
 
 // publishOp returns the operation that stores the stream's message n.
 func (s *emulatedStream) publishOp(n int64) streamOp {
-	op := streamOp{number: n, slot: s.Slot(n), due: s.due(n), source: s.sourceOf(n, s.group.random.puts)}
+	op := streamOp{number: n, slot: s.Slot(n), due: s.messageDue(n), source: s.sourceOf(n, s.group.random.puts)}
 	if op.source != ownStore {
-		// The old value is in the block sample. A key of this store would load a second block.
+		// The block sample stands in for the old value. The put gets a new key, because replacing a value
+		// of this store would load a second block.
 		op.slot = int64(s.Keys) + n
 	}
 	op.subject = s.Subject(op.slot)
 	return op
 }
 
-// submit stores a message or an atomic batch. A replicated stream stages a batch in memory.
+// submit submits one message, or the messages of one atomic batch. A stream with one replica first stages a
+// batch in a temporary store. A replicated stream stages it in memory, which needs no emulation.
 func (s *emulatedStream) submit(ops []streamOp) error {
-	if s.Group.AtomicBatch == 0 || s.Group.Replicated() {
+	if !s.stagesBatches() {
 		return s.log.submit(ops...)
 	}
 	s.busy.begin()
 	defer s.busy.end()
-	payloads := s.group.payload.batch(len(ops))
+	payloads := s.group.payloads.batch(len(ops))
 	s.group.fsyncs.Add(stagedBatchFsyncs)
-	if s.waitsForFsync() {
+	if s.waitsForFsync() { // the messages of the batch share one fsync of the stream
 		s.group.fsyncs.Add(1)
 	}
 	return s.server.CommitBatch(s.store, payloads, func() error { return s.log.submit(ops...) })
 }
 
+// stagesBatches reports whether the stream receives atomic batches, and stages them on the volume.
+func (s *emulatedStream) stagesBatches() bool {
+	return s.Group.AtomicBatch > 0 && !s.Group.Replicated()
+}
+
 // encode returns the Raft entry of op.
 func (s *emulatedStream) encode(op streamOp) []byte {
-	if op.seq > 0 {
-		return natsfs.DeleteEntry(s.Name, op.seq, op.erase)
+	if op.removeSeq > 0 {
+		return natsfs.DeleteEntry(s.Name, op.removeSeq, op.erase)
 	}
-	return s.group.payload.entry(op.subject)
+	return s.group.payloads.entry(op.subject)
 }
 
 // apply executes op on the store.
 func (s *emulatedStream) apply(op streamOp) error {
 	s.busy.begin()
 	defer s.busy.end()
-	if op.seq > 0 {
-		return s.remove(op)
+	if op.removeSeq > 0 {
+		return s.applyRemoval(op)
 	}
+	return s.applyPublish(op)
+}
+
+// applyPublish stores a message, records its latency, and wakes its consumers. If the workload erases the
+// message, it submits that next.
+func (s *emulatedStream) applyPublish(op streamOp) error {
 	readers := s.CountReaders(op.slot)
 	seq, err := s.storeMessage(op, readers)
 	if err != nil {
 		return fmt.Errorf("store a message in stream %d: %w", s.Index, err)
 	}
 	now := time.Now()
-	s.group.latency.record(s.Position, now.Sub(s.start), now.Sub(op.due))
-	s.counter.Add(s.Index, now.Sub(op.due))
+	latency := now.Sub(op.due)
+	s.group.storeLatency.record(s.Position, now.Sub(s.start), latency)
+	s.counter.Add(s.Index, latency)
 	s.stored.Add(1)
+
 	if readers > 0 {
-		err = s.countReaders(seq, readers)
+		err = s.addAwaitedAcks(seq, readers)
 	}
 	for i := range s.Readers(op.slot) {
 		s.consumers[i].notify()
 	}
-	if err == nil && seq > 0 && s.Erases(op.number) {
-		return s.log.submit(streamOp{seq: seq, erase: true})
+	if err != nil {
+		return err
 	}
-	return err
+	if seq > 0 && s.Erases(op.number) {
+		return s.log.submit(streamOp{removeSeq: seq, erase: true})
+	}
+	return nil
 }
 
-// storeMessage returns the sequence of the message, or 0 if interest retention dropped it.
+// storeMessage stores a message that a number of consumers will read, and counts its I/O. A KV put may first
+// load the block of the value that it replaces. It returns the sequence of the message, or 0 if interest
+// retention dropped it.
 func (s *emulatedStream) storeMessage(op streamOp, readers int) (uint64, error) {
 	s.isolation.Lock()
 	defer s.isolation.Unlock()
 	g := s.group
-	if err := g.random.load(op.source, &g.random.putBytes); err != nil {
+	if err := g.random.loadBlock(op.source, &g.random.putBytes); err != nil {
 		return 0, err
 	}
-	sharesFsync := g.AtomicBatch > 0 && !g.Replicated()
-	if s.syncsEachMessage() && !sharesFsync {
+	if s.syncsEachMessage() && !s.stagesBatches() { // submit counts the fsync of a staged batch
 		g.fsyncs.Add(1)
 	}
 	if g.Config.Retention == workload.RetentionInterest && readers == 0 {
 		return 0, s.store.SkipMsg()
 	}
 	g.storedBytes.Add(recordBytes(op.subject, g.Size))
-	return g.payload.storeMsg(s.store, op.subject)
+	return g.payloads.storeMsg(s.store, op.subject)
 }
 
-// remove removes or erases a message, if it still exists.
-func (s *emulatedStream) remove(op streamOp) error {
+// applyRemoval removes or erases a message if it still exists, and counts the fsyncs.
+func (s *emulatedStream) applyRemoval(op streamOp) error {
 	remove := s.store.RemoveMsg
 	if op.erase {
 		remove = s.store.EraseMsg
 	}
-	removed, err := remove(op.seq)
+	removed, err := remove(op.removeSeq)
 	if removed && op.erase {
 		s.group.fsyncs.Add(eraseFsyncs)
 	}
-	if removed && s.syncsEachMessage() { // of its tombstone
+	if removed && s.syncsEachMessage() { // the tombstone is synced like a message
 		s.group.fsyncs.Add(1)
 	}
 	return err
 }
 
-// release notes that a consumer is done with a message. The first to be done with a prefilled one removes it, if
-// acks remove messages.
-func (s *emulatedStream) release(seq uint64) error {
-	if s.Group.Config.RemovesOnAck() && seq <= s.prefilled {
-		return s.log.submit(streamOp{seq: seq})
+// acknowledge notes that one consumer is done with a message, which may remove the message. Nothing counted
+// the consumers of a prefilled message, so its first ack removes it.
+func (s *emulatedStream) acknowledge(seq uint64) error {
+	if s.Group.Config.RemovesOnAck() && seq <= s.lastPrefilled {
+		return s.log.submit(streamOp{removeSeq: seq})
 	}
-	return s.countReaders(seq, -1)
+	return s.addAwaitedAcks(seq, -1)
 }
 
-// countReaders changes the number of consumers that a message waits for. If acks remove messages, it
-// removes this one once they are all done. A consumer may be done before the message is counted.
-func (s *emulatedStream) countReaders(seq uint64, change int) error {
+// addAwaitedAcks adds delta to the number of acks that a message waits for, and removes the message when that
+// number reaches 0. The number can be negative for a moment, because a consumer may acknowledge a message
+// before applyPublish has added its readers. It does nothing unless acks remove messages.
+func (s *emulatedStream) addAwaitedAcks(seq uint64, delta int) error {
 	if !s.Group.Config.RemovesOnAck() {
 		return nil
 	}
 	s.mu.Lock()
-	s.readers[seq] += change
-	last := s.readers[seq] == 0
-	if last {
-		delete(s.readers, seq)
+	s.awaitedAcks[seq] += delta
+	allAcked := s.awaitedAcks[seq] == 0
+	if allAcked {
+		delete(s.awaitedAcks, seq)
 	}
 	s.mu.Unlock()
-	if !last {
+	if !allAcked {
 		return nil
 	}
-	return s.log.submit(streamOp{seq: seq})
+	return s.log.submit(streamOp{removeSeq: seq})
 }

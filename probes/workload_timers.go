@@ -8,61 +8,81 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// fullStateInterval is the shortest time between two calls of WriteFullState (flushStreamStateLoop in nats-server's
-// filestore.go).
+// fullStateInterval is the shortest time between two calls of WriteFullState (flushStreamStateLoop in
+// nats-server's filestore.go).
 const fullStateInterval = 2 * time.Minute
 
-// startTimers starts the two timers of each store, at a server's frequency and spread evenly over their periods.
-// In a round that is shorter than those, some do not fire. The busiest stream is always synced, after three
-// quarters of the round, and a store's state is written half a period away from its sync.
+// startTimers starts the periodic sync and the periodic WriteFullState of every Raft log and stream, at a
+// server's frequency. The stores take turns, evenly spaced over each period, so in a short round only some of
+// the timers fire. The busiest stream has the first turn, and is therefore always synced:
+//
+//	start               3/4     end
+//	  ├──────────────────┼───────┤ · · · · · · · · · · · · ·
+//	                   turn 0         turn 1         turn 2
+//	                     ├── period/n ──┼── period/n ──┤
+//
+// A turn that would come more than a period after the start comes whole periods earlier.
 func (w *workloadRound) startTimers(ctx context.Context) {
-	w.syncs = newSharedRecorder(1, w.duration)
-	period := w.workload.Server.SyncInterval.Period()
-	start := func(store *natsfs.Store, i, n int, done func(time.Duration)) {
-		phase := func(period time.Duration) time.Duration {
-			return w.duration*3/4 + period*time.Duration(i)/time.Duration(n)
-		}
-		state := (phase(fullStateInterval) + fullStateInterval/2) % fullStateInterval
-		go func() { w.check(every(ctx, state, fullStateInterval, store.WriteFullState)) }()
-		go func() { w.check(every(ctx, phase(period)%period, period, w.syncer(store, done))) }()
+	w.syncLatency = newSharedRecorder(1, w.duration)
+	rafts := raftGroups(w.streams)
+	for turn, raft := range rafts {
+		w.startStoreTimers(ctx, raft.Log(), turn, len(rafts), func(time.Duration) {})
 	}
-	logs := raftGroups(w.streams)
-	for i, g := range logs {
-		start(g.Log(), i, len(logs), func(time.Duration) {})
-	}
-	busiest := w.busiest()
+	busiest := w.busiestStream()
+	turns := len(w.streams)
 	for i, s := range w.streams {
-		start(s.store, (i-busiest.Index+len(w.streams))%len(w.streams), len(w.streams), func(took time.Duration) {
-			if w.syncs.record(0, time.Since(w.start), took); s == busiest {
-				w.synced.Store(true)
+		turn := (i - busiest.Index + turns) % turns
+		w.startStoreTimers(ctx, s.store, turn, turns, func(latency time.Duration) {
+			w.syncLatency.record(0, time.Since(w.start), latency)
+			if s == busiest {
+				w.busiestSynced.Store(true)
 			}
 		})
 	}
 }
 
-// syncer returns the periodic sync of a store, which passes its latency to done.
-func (w *workloadRound) syncer(store *natsfs.Store, done func(time.Duration)) func() error {
-	var synced uint64
+// startStoreTimers starts both timers of the store that has the given turn, counted from 0. It calls onSynced
+// with the latency of each sync. WriteFullState is shifted by half of its period, to keep it away from the sync.
+func (w *workloadRound) startStoreTimers(
+	ctx context.Context, store *natsfs.Store, turn, turns int, onSynced func(time.Duration),
+) {
+	timeOfTurn := func(period time.Duration) time.Duration {
+		return w.duration*3/4 + period*time.Duration(turn)/time.Duration(turns)
+	}
+	firstFullState := (timeOfTurn(fullStateInterval) + fullStateInterval/2) % fullStateInterval
+	go func() { w.failOn(callPeriodically(ctx, firstFullState, fullStateInterval, store.WriteFullState)) }()
+
+	syncInterval := w.workload.Server.SyncInterval.Period()
+	firstSync := timeOfTurn(syncInterval) % syncInterval
+	go func() { w.failOn(callPeriodically(ctx, firstSync, syncInterval, w.periodicSync(store, onSynced))) }()
+}
+
+// periodicSync returns a function that syncs store once, and passes the latency to onSynced. The function
+// counts an fsync only if the store has received messages since the previous call.
+func (w *workloadRound) periodicSync(store *natsfs.Store, onSynced func(time.Duration)) func() error {
+	var syncedSeq uint64
 	return func() error {
-		if last := store.State().LastSeq; last > synced {
-			synced = last
+		if lastSeq := store.State().LastSeq; lastSeq > syncedSeq {
+			syncedSeq = lastSeq
 			w.syncFsyncs.Add(1)
 		}
 		begin := time.Now()
 		if err := store.SyncBlocks(); err != nil {
 			return fmt.Errorf("periodic sync: %w", err)
 		}
-		done(time.Since(begin))
+		onSynced(time.Since(begin))
 		return nil
 	}
 }
 
-// every calls fn after first, and then a period after each call, until ctx is done or fn fails.
-func every(ctx context.Context, first, period time.Duration, fn func() error) error {
-	for wait := first; sleep(ctx, wait) == nil; wait = period {
+// callPeriodically calls fn after a delay, and again one period after each call has returned. It returns the
+// first error of fn, or nil once ctx is done.
+func callPeriodically(ctx context.Context, delay, period time.Duration, fn func() error) error {
+	for sleep(ctx, delay) == nil {
 		if err := fn(); err != nil {
 			return err
 		}
+		delay = period
 	}
 	return nil
 }
