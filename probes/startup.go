@@ -13,16 +13,16 @@ import (
 	"storebench/results/measure"
 )
 
-// Startup measures how long a server with full streams needs to start, with a cold page cache and no other load.
-// Each part of that is timed on a sample with nats-server's own code, and scaled to the workload:
+// Startup measures how long a server with full streams needs to start, with a cold page cache and no other
+// load. Each part of a start is timed on a sample with nats-server's own code, and scaled to the workload:
 //
 //   - opening the streams, consumers and Raft groups
 //   - reading the index of the keys
 //   - reading the messages in the duplicate window
 //   - after a crash, reading every block to rebuild the index
 //
-// It repeats them with a warm cache, which shows whether the volume or the CPUs set the time. If the size of the
-// store is unknown, there is no crash and no full scan.
+// It repeats the parts with a warm cache, which shows whether the volume or the CPUs set the time. If the size
+// of the store is unknown, it measures neither the crash recovery nor the full scan of a stream.
 type Startup struct{ Workload workload.Workload }
 
 // startupTimeout limits the whole probe. The samples are small on a slow volume.
@@ -30,15 +30,14 @@ const startupTimeout = 2 * time.Minute
 
 // Info implements Probe.
 func (p *Startup) Info() Info {
-	assets := newAssetSample(p.Workload, maxSampledAssets)
-	samples := Footprint{Bytes: maxSampleBytes + maxSampleBytes/4, Files: 4096}
-	samples.Bytes += workload.Sum(p.Workload, func(g workload.StreamGroup) int64 {
-		return int64(min(g.Count, maxSampleStreams)) * g.RecordSize() // each has a whole number of messages
-	})
+	assets := newAssetSample(p.Workload, maxSampledAssets).footprint()
+	pilot := assets // at most as large, and kept while the second sample is built
 	info := Info{
-		Metrics:   []metrics.Metric{metrics.Startup, metrics.StartupCached},
-		Footprint: assets.footprint().Plus(assets.footprint()).Plus(samples), Memory: 2 * maxSampleBytes,
-		Overhead: startupTimeout + 2*closeTimeout, ParallelIO: groupCreateConcurrency,
+		Metrics:    []metrics.Metric{metrics.Startup, metrics.StartupCached},
+		Footprint:  assets.Plus(pilot).Plus(storeSampleFootprint(p.Workload)),
+		Memory:     2 * maxSampleBytes,
+		Overhead:   startupTimeout + 2*closeTimeout,
+		ParallelIO: groupCreateConcurrency,
 	}
 	if p.Workload.StoreSize() > 0 {
 		info.Metrics = append(info.Metrics, metrics.CrashRecovery, metrics.CrashRecoveryCached, metrics.FullScan)
@@ -46,23 +45,23 @@ func (p *Startup) Info() Info {
 	return info
 }
 
-// startTime is the seconds that a part of a start takes with a cold and a warm page cache.
-type startTime struct{ cold, cached float64 }
+// startupSeconds is the time that a part of a start takes, with a cold and with a warm page cache.
+type startupSeconds struct{ cold, cached float64 }
 
-func (t startTime) plus(other startTime) startTime {
-	return startTime{t.cold + other.cold, t.cached + other.cached}
+func (t startupSeconds) plus(other startupSeconds) startupSeconds {
+	return startupSeconds{cold: t.cold + other.cold, cached: t.cached + other.cached}
 }
 
 // Run implements Probe.
 func (p *Startup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, startupTimeout, ErrAborted)
 	defer cancel()
-	s := &storeSampler{dir: filepath.Join(env.Dir, "sample"), server: p.Workload.Server, key: natsfs.NewKey()}
-	sampler, start := env.StartSampler(), time.Now()
-	results := make(chan []measure.Measurement, 1)
-	err := await(timeoutCtx, func() error {
-		measured, err := p.measure(timeoutCtx, env, s)
-		results <- measured
+	stores := &storeSampler{dir: filepath.Join(env.Dir, "sample"), server: p.Workload.Server, key: natsfs.NewKey()}
+	sampler := env.StartSampler()
+	start := time.Now()
+	var measured []measure.Measurement // valid only if await succeeds, because measure may outlive a timeout
+	err := await(timeoutCtx, func() (err error) {
+		measured, err = p.measure(timeoutCtx, env, stores)
 		return err
 	})
 	stats := sampler.Stop()
@@ -72,72 +71,102 @@ func (p *Startup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		}
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	stats.Cache = s.cache
-	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, <-results...)}, nil
+	stats.Cache = stores.cache
+	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, measured...)}, nil
 }
 
-// measure times the parts of a start, and adds them up.
-func (p *Startup) measure(ctx context.Context, env *Env, s *storeSampler) ([]measure.Measurement, error) {
+// measure times the parts of a start, and adds them up:
+//
+//	clean start    = assets + key indexes     + duplicate windows
+//	crash recovery = assets + rebuilt indexes + duplicate windows
+func (p *Startup) measure(ctx context.Context, env *Env, stores *storeSampler) ([]measure.Measurement, error) {
 	w := p.Workload
-	assets, err := p.timeAssets(ctx, env, s)
+	assets, err := p.timeAssets(ctx, env, stores)
 	if err != nil {
 		return nil, err
 	}
-	var keys, windows, stores []sampleGroup
-	var windowBytes float64
-	for _, g := range w.Streams {
-		window := g.WindowBytes(int64(natsfs.StreamBlockSize(limitsOf(w.Server, g))))
-		windows = append(windows, sampleGroup{g, window})
-		stores = append(stores, sampleGroup{g, max(float64(g.StoreSize()), window)}) // an unknown size is at least that
-		windowBytes += window
-		keys = append(keys, keyIndex(g))
-	}
-	index, err := s.extrapolate(ctx, keys, openClean)
+	index, err := stores.extrapolate(ctx, keyIndexes(w), openClean)
 	if err != nil {
 		return nil, fmt.Errorf("read the keys: %w", err)
 	}
-	window, err := s.extrapolate(ctx, windows, scan)
+	windows := duplicateWindows(w)
+	window, err := stores.extrapolate(ctx, windows, scanStore)
 	if err != nil {
 		return nil, fmt.Errorf("read the duplicate window: %w", err)
 	}
 	clean := assets.plus(index).plus(window)
-	all := []measure.Measurement{
-		measure.Value(metrics.Startup, clean.cold), measure.Value(metrics.StartupCached, clean.cached),
+	measured := []measure.Measurement{
+		measure.Value(metrics.Startup, clean.cold),
+		measure.Value(metrics.StartupCached, clean.cached),
 	}
 	if w.StoreSize() == 0 {
-		return all, nil
+		return measured, nil
 	}
 
-	rebuild, err := s.extrapolate(ctx, stores, openCrashed)
+	rebuild, err := stores.extrapolate(ctx, wholeStores(w), openCrashed)
 	if err != nil {
 		return nil, fmt.Errorf("recover from a crash: %w", err)
 	}
-	if env.FreeMemory == nil || windowBytes < float64(env.FreeMemory()) { // the rebuild has just read the window
+	// The rebuild has just read the duplicate windows, so they are cached if they fit into memory.
+	if env.FreeMemory == nil || sampleGroupBytes(windows) < float64(env.FreeMemory()) {
 		window.cold = window.cached
 	}
 	crash := assets.plus(rebuild).plus(window)
-	fullScan, err := s.extrapolate(ctx, []sampleGroup{largestStream(w)}, scan)
+	fullScan, err := stores.extrapolate(ctx, []sampleGroup{largestStream(w)}, scanStore)
 	if err != nil {
 		return nil, fmt.Errorf("scan a stream: %w", err)
 	}
-	return append(all, measure.Value(metrics.CrashRecovery, crash.cold),
-		measure.Value(metrics.CrashRecoveryCached, crash.cached), measure.Value(metrics.FullScan, fullScan.cold)), nil
+	return append(measured,
+		measure.Value(metrics.CrashRecovery, crash.cold),
+		measure.Value(metrics.CrashRecoveryCached, crash.cached),
+		measure.Value(metrics.FullScan, fullScan.cold),
+	), nil
 }
 
-// keyIndex returns streams with the keys of g and the smallest messages, whose index is as large as that of g.
-func keyIndex(g workload.StreamGroup) sampleGroup {
-	g.Size, g.Keys, g.Config = 1, g.EffectiveKeys(), workload.StreamConfig{}
-	g.Stored = units.Size(int64(g.Keys) * g.RecordSize())
-	return sampleGroup{g, float64(g.Stored)}
+// keyIndexes returns, for each group of w, streams that have its keys with one tiny message each. Their index is
+// as large as the group's own, but they are much faster to write.
+func keyIndexes(w workload.Workload) []sampleGroup {
+	var groups []sampleGroup
+	for _, g := range w.Streams {
+		g.Keys = g.EffectiveKeys() // before the settings that it depends on are changed
+		g.Size = 1
+		g.Config = workload.StreamConfig{}
+		g.Stored = units.Size(int64(g.Keys) * g.RecordSize())
+		groups = append(groups, sampleGroup{g, float64(g.Stored)})
+	}
+	return groups
 }
 
-// largestStream returns the largest single stream of w whose size is known.
-func largestStream(w workload.Workload) (largest sampleGroup) {
+// duplicateWindows returns each group of w with the bytes that a server reads to rebuild its duplicate window.
+func duplicateWindows(w workload.Workload) []sampleGroup {
+	var groups []sampleGroup
+	for _, g := range w.Streams {
+		groups = append(groups, sampleGroup{g, g.WindowBytes(streamBlockSize(w.Server, g))})
+	}
+	return groups
+}
+
+// wholeStores returns each group of w with all of its bytes. A group of unknown size holds at least its
+// duplicate window.
+func wholeStores(w workload.Workload) []sampleGroup {
+	groups := duplicateWindows(w)
+	for i, g := range groups {
+		groups[i].bytes = max(float64(g.StoreSize()), g.bytes)
+	}
+	return groups
+}
+
+// largestStream returns the largest single stream of w whose size is known, as a group of one stream.
+func largestStream(w workload.Workload) sampleGroup {
+	var largest sampleGroup
 	for _, g := range w.Streams {
 		if bytes := float64(g.StoreSize()) / float64(g.Count); bytes > largest.bytes {
-			size, _ := g.FullSize()
-			g.Count, g.Stored, g.Keys = 1, size/units.Size(g.Count), (g.EffectiveKeys()+g.Count-1)/g.Count
-			largest = sampleGroup{g, bytes}
+			groupSize, _ := g.FullSize()
+			stream := g
+			stream.Count = 1
+			stream.Stored = groupSize / units.Size(g.Count)
+			stream.Keys = (g.EffectiveKeys() + g.Count - 1) / g.Count // rounded up
+			largest = sampleGroup{stream, bytes}
 		}
 	}
 	return largest

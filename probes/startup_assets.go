@@ -14,39 +14,100 @@ import (
 	"storebench/profiles/workload"
 )
 
-// The most streams and consumers that a start-up covers. Its time is proportional to their number, and is scaled up
-// to the workload.
+// The most streams and consumers in an assetSample. The time to open them is proportional to their number, so it
+// is scaled up for a workload that has more.
 const (
-	maxSampledStreams, maxSampledConsumers = 128, 200
-	maxSampledAssets                       = maxSampledStreams + maxSampledConsumers
+	maxSampledStreams   = 128
+	maxSampledConsumers = 200
+	maxSampledAssets    = maxSampledStreams + maxSampledConsumers
 )
 
-// assetSample is the part of a server's streams, consumers and Raft groups that is opened.
+// assetSample is the number of streams, durable consumers and Raft groups with which a start is timed.
 type assetSample struct{ streams, consumers, groups int }
 
-// newAssetSample returns about limit streams and consumers of w, or all if it has fewer. It keeps the ratios of
-// streams, consumers and Raft groups.
+// newAssetSample returns a sample with about limit streams and consumers of w, or with all if w has fewer. It
+// keeps the ratios of streams, consumers and Raft groups.
 func newAssetSample(w workload.Workload, limit int) assetSample {
-	streams, consumers := float64(w.StreamCount()), float64(workload.Sum(w, workload.StreamGroup.DurableConsumers))
-	shrink := max(1, streams/maxSampledStreams, consumers/maxSampledConsumers, (streams+consumers)/float64(limit))
-	s := assetSample{streams: int(math.Ceil(streams / shrink)), consumers: int(consumers / shrink)}
-	s.groups = int(math.Round(float64(workload.Sum(w, workload.StreamGroup.DurableRaftGroups)) / s.scale(w)))
+	streams := float64(w.StreamCount())
+	consumers := float64(workload.Sum(w, workload.StreamGroup.DurableConsumers))
+	raftGroups := float64(workload.Sum(w, workload.StreamGroup.DurableRaftGroups))
+	// The divisor is the smallest that meets all three limits.
+	divisor := max(1, streams/maxSampledStreams, consumers/maxSampledConsumers, (streams+consumers)/float64(limit))
+	s := assetSample{streams: int(math.Ceil(streams / divisor)), consumers: int(consumers / divisor)}
+	s.groups = int(math.Round(raftGroups / s.scale(w)))
 	return s
 }
 
 // size returns the number of streams and consumers.
 func (s assetSample) size() int { return s.streams + s.consumers }
 
-// scale returns how many times more streams and consumers w has.
+// scale returns how many times more streams and consumers w has than the sample.
 func (s assetSample) scale(w workload.Workload) float64 {
 	return float64(workload.Sum(w, assetsWithFiles)) / float64(s.size())
 }
 
 // footprint returns the space for the small files.
 func (s assetSample) footprint() Footprint {
-	const fsBlock = 4096
-	files := int64(s.streams)*40 + int64(s.consumers)*10 + int64(s.groups)*12 + 64
-	return Footprint{Bytes: files * fsBlock, Files: files}
+	const (
+		filesPerStream    = 40
+		filesPerConsumer  = 10
+		filesPerRaftGroup = 12
+		serverFiles       = 64
+		bytesPerFile      = 4096
+	)
+	files := int64(s.streams*filesPerStream + s.consumers*filesPerConsumer + s.groups*filesPerRaftGroup + serverFiles)
+	return Footprint{Bytes: files * bytesPerFile, Files: files}
+}
+
+const (
+	// pilotAssets is the number of streams and consumers in a first sample, which shows the volume's speed.
+	pilotAssets = 6
+	// assetsTime is the time that the second sample should take to create and open.
+	assetsTime = 8 * time.Second
+)
+
+// timeAssets returns the time to open the workload's streams, consumers and Raft groups, apart from their
+// content. The sample is small on a slow volume, so that a slow start is a result rather than a timeout.
+func (p *Startup) timeAssets(ctx context.Context, env *Env, stores *storeSampler) (startupSeconds, error) {
+	pilot := newAssetSample(p.Workload, pilotAssets)
+	began := time.Now()
+	pilotResult, err := p.timeAssetSample(ctx, filepath.Join(env.Dir, "pilot"), pilot, stores)
+	if err != nil {
+		return pilotResult, err
+	}
+	affordableAssets := float64(pilot.size()) * assetsTime.Seconds() / time.Since(began).Seconds()
+	sample := newAssetSample(p.Workload, int(math.Ceil(affordableAssets)))
+	if sample.size() < 2*pilot.size() { // a second sample would add little
+		return pilotResult, nil
+	}
+	return p.timeAssetSample(ctx, filepath.Join(env.Dir, "server"), sample, stores)
+}
+
+// timeAssetSample builds a server with almost empty streams in dir, times its start with a cold page cache, and
+// scales that time up to the workload. It uses the key of stores, and replaces its eviction result.
+//
+// A start has fsyncs even with a warm cache, so the CPU time of the cold start stands in for the cached time.
+func (p *Startup) timeAssetSample(
+	ctx context.Context, dir string, sample assetSample, stores *storeSampler,
+) (_ startupSeconds, err error) {
+	config := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
+	node := &restartNode{assetSample: sample, config: config, dir: dir, key: stores.key}
+	defer func() { err = errors.Join(err, node.close(ctx)) }()
+	if err := node.build(ctx); err != nil {
+		return startupSeconds{}, err
+	}
+	stores.cache, err = dropPageCache(node.dir)
+	if err != nil {
+		return startupSeconds{}, err
+	}
+	sampler := sampling.StartSampler("")
+	err = node.start(ctx)
+	stats, elapsed := sampler.Lap()
+	seconds := startupSeconds{cold: elapsed.Seconds() * sample.scale(p.Workload)}
+	if stats.CPU != nil {
+		seconds.cached = seconds.cold * min(1, stats.CPU.Used)
+	}
+	return seconds, err
 }
 
 // restartNode is a server that is filled, stopped cleanly and started again on one directory.
@@ -58,7 +119,7 @@ type restartNode struct {
 	server *natsfs.Server // nil while stopped
 }
 
-// groupCreateConcurrency lets the groups share fsyncs while they are created.
+// groupCreateConcurrency lets Raft groups share fsyncs while they are created.
 const groupCreateConcurrency = 32
 
 // build creates the streams, consumers and Raft groups, and stops the server.
@@ -88,10 +149,13 @@ func (n *restartNode) eachGroup(ctx context.Context, limit int, fn func(name str
 	return forEach(ctx, n.groups, limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
 }
 
-// createStream creates stream i with one message. The duplicate window is short, so that a start does not read it.
+// createStream creates stream i with one message.
 func (n *restartNode) createStream(ctx context.Context, i int, payloads *payloadPool) error {
 	store, err := n.server.CreateStream(ctx, natsfs.StreamConfig{
-		Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: 32 << 10, Duplicates: 100 * time.Millisecond,
+		Name:       streamName(i),
+		Subjects:   []string{streamSubject(i)},
+		MaxBytes:   32 << 10,
+		Duplicates: 100 * time.Millisecond, // so short that a start does not read the message
 	})
 	if err != nil {
 		return err
@@ -102,7 +166,7 @@ func (n *restartNode) createStream(ctx context.Context, i int, payloads *payload
 	return nil
 }
 
-// start recovers the streams and consumers, and then the Raft groups in sequence.
+// start recovers the streams and consumers, and then starts the Raft groups one at a time.
 func (n *restartNode) start(ctx context.Context) error {
 	if err := n.openServer(ctx); err != nil {
 		return err
@@ -128,46 +192,4 @@ func (n *restartNode) close(ctx context.Context) error {
 	}
 	n.server = nil
 	return nil
-}
-
-// A first sample of pilotAssets streams and consumers shows how many can be created and opened within assetsTime.
-const pilotAssets, assetsTime = 6, 8 * time.Second
-
-// timeAssets returns the time to open the streams, consumers and Raft groups themselves. The sample is small on a
-// slow volume, so that a slow start is a result rather than a timeout.
-func (p *Startup) timeAssets(ctx context.Context, env *Env, s *storeSampler) (startTime, error) {
-	pilot := newAssetSample(p.Workload, pilotAssets)
-	began := time.Now()
-	t, err := p.timeSample(ctx, filepath.Join(env.Dir, "pilot"), pilot, s)
-	if err != nil {
-		return t, err
-	}
-	affordable := float64(pilot.size()) * assetsTime.Seconds() / time.Since(began).Seconds()
-	sample := newAssetSample(p.Workload, int(math.Ceil(affordable)))
-	if sample.size() < 2*pilot.size() {
-		return t, nil
-	}
-	return p.timeSample(ctx, filepath.Join(env.Dir, "server"), sample, s)
-}
-
-// timeSample starts a server whose streams are almost empty, and scales the time up to the workload. That has fsyncs
-// even with a warm cache, so its CPU time stands in for the latter.
-func (p *Startup) timeSample(ctx context.Context, dir string, sample assetSample, s *storeSampler) (_ startTime, err error) {
-	config := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
-	node := &restartNode{assetSample: sample, config: config, dir: dir, key: s.key}
-	defer func() { err = errors.Join(err, node.close(ctx)) }()
-	if err := node.build(ctx); err != nil {
-		return startTime{}, err
-	}
-	if s.cache, err = dropPageCache(node.dir); err != nil {
-		return startTime{}, err
-	}
-	sampler := sampling.StartSampler("")
-	err = node.start(ctx)
-	stats, elapsed := sampler.Lap()
-	t := startTime{cold: elapsed.Seconds() * node.scale(p.Workload)}
-	if stats.CPU != nil {
-		t.cached = t.cold * min(1, stats.CPU.Used)
-	}
-	return t, err
 }

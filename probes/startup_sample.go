@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -9,29 +8,57 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// A sample grows from minSampleBytes while writing and reading it takes less than sampleGrowthTime. It is then
-// timed samplePasses times, so that one stall does not decide.
+// A sample starts at minSampleBytes. It grows by the factor sampleGrowth, up to maxSampleBytes, for as long as
+// writing and reading it takes less than sampleGrowthTime.
 const (
-	minSampleBytes, maxSampleBytes = 8 << 20, 128 << 20
-	sampleGrowth, sampleGrowthTime = 4, 400 * time.Millisecond
-	samplePasses                   = 3
-	// A server recovers up to 64 streams at once. A sample has enough of them to keep the CPUs and the volume busy.
-	minSampleStreams, maxSampleStreams = 4, 16
+	minSampleBytes   = 8 << 20
+	maxSampleBytes   = 128 << 20
+	sampleGrowth     = 4
+	sampleGrowthTime = 400 * time.Millisecond
 )
 
-// sampleGroup is a number of bytes of the streams of a group.
+// samplePasses is how often a sample is timed, both cold and cached, so that one stall does not decide.
+const samplePasses = 3
+
+// A server recovers up to 64 streams at once. A sample has one stream per CPU within this range, which is enough
+// to keep the CPUs and the volume busy.
+const (
+	minSampleStreams = 4
+	maxSampleStreams = 16
+)
+
+// storeSampleFootprint returns the space for the largest sample that a storeSampler builds for w.
+func storeSampleFootprint(w workload.Workload) Footprint {
+	const maxFiles = 4096
+	// Each stream is rounded up to a whole number of messages.
+	rounding := workload.Sum(w, func(g workload.StreamGroup) int64 {
+		return int64(min(g.Count, maxSampleStreams)) * g.RecordSize()
+	})
+	return Footprint{Bytes: maxSampleBytes + maxSampleBytes/4 + rounding, Files: maxFiles}
+}
+
+// sampleGroup is a stream group, with the bytes of its streams that a part of a start reads.
 type sampleGroup struct {
 	workload.StreamGroup
 	bytes float64
+}
+
+// sampleGroupBytes returns the bytes of all groups.
+func sampleGroupBytes(groups []sampleGroup) float64 {
+	var total float64
+	for _, g := range groups {
+		total += g.bytes
+	}
+	return total
 }
 
 // sampleStore is one closed store of a sample.
@@ -52,26 +79,30 @@ func openClean(s sampleStore) error {
 	return store.Abandon()
 }
 
-// openCrashed opens a store without its index, which reads every block. An outdated index has the same effect.
+// openCrashed deletes the index of a store and opens it, which reads every block. After a crash, an outdated
+// index has the same effect.
 func openCrashed(s sampleStore) error {
-	if err := os.Remove(filepath.Join(s.dir, "msgs", "index.db")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := os.Remove(filepath.Join(s.dir, "msgs", "index.db"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return openClean(s)
 }
 
-// scan opens a store and loads each of its messages, as rebuildDedupe in nats-server's stream.go does.
-func scan(s sampleStore) error {
+// scanStore opens a store and loads each of its messages, as rebuildDedupe in nats-server's stream.go does.
+func scanStore(s sampleStore) error {
 	store, err := natsfs.OpenStore(s.dir, s.config)
 	if err != nil {
 		return err
 	}
 	reader := store.NewReader(">")
 	reader.Seek(1)
-	for seq := uint64(1); seq > 0 && err == nil; {
-		seq, _, err = reader.Next()
+	for {
+		seq, _, err := reader.Next()
+		if err != nil || seq == 0 {
+			return errors.Join(err, store.Abandon())
+		}
 	}
-	return errors.Join(err, store.Abandon())
 }
 
 // storeSampler times operations on small copies of streams.
@@ -79,121 +110,171 @@ type storeSampler struct {
 	dir    string
 	server workload.Server
 	key    natsfs.Key
-	cache  *measure.Cache // what remained after the evictions
+	cache  *measure.Cache // what remained cached after the evictions
 }
 
-// extrapolate returns the time that op takes for all bytes of the groups, whose streams run it concurrently.
-func (s *storeSampler) extrapolate(ctx context.Context, groups []sampleGroup, op storeOp) (startTime, error) {
-	total := 0.0
-	for _, g := range groups {
-		total += g.bytes
+// extrapolate returns the time that op takes for all bytes of the groups, if their streams run it concurrently.
+// It times op on a sample, which grows while that is fast, and scales the time up by the bytes.
+func (s *storeSampler) extrapolate(ctx context.Context, groups []sampleGroup, op storeOp) (startupSeconds, error) {
+	totalBytes := sampleGroupBytes(groups)
+	if totalBytes <= 0 {
+		return startupSeconds{}, nil
 	}
-	for size := float64(minSampleBytes); total > 0; size *= sampleGrowth {
+	for size := float64(minSampleBytes); ; size *= sampleGrowth {
 		began := time.Now()
-		stores, bytes, err := s.build(ctx, groups, min(1, size/total), total)
+		stores, sampleBytes, err := s.build(ctx, groups, min(1, size/totalBytes))
 		if err != nil {
-			return startTime{}, err
+			return startupSeconds{}, err
 		}
-		first, err := s.pass(ctx, stores, op, true)
+		firstCold, err := s.coldPass(ctx, stores, op)
 		if err != nil {
-			return startTime{}, err
+			return startupSeconds{}, err
 		}
-		if size < min(total, maxSampleBytes) && time.Since(began) < sampleGrowthTime {
+		canGrow := size < min(totalBytes, maxSampleBytes)
+		if canGrow && time.Since(began) < sampleGrowthTime {
 			continue
 		}
-		cold, cached := []float64{first}, []float64{}
-		for len(cached) < samplePasses && err == nil {
-			var seconds float64
-			seconds, err = s.pass(ctx, stores, op, false)
-			if cached = append(cached, seconds); len(cold) < samplePasses && err == nil {
-				seconds, err = s.pass(ctx, stores, op, true)
-				cold = append(cold, seconds)
-			}
-		}
-		scale := total / bytes
-		return startTime{measure.Median(cold) * scale, measure.Median(cached) * scale}, err
+		median, err := s.medianOfPasses(ctx, stores, op, firstCold)
+		scale := totalBytes / sampleBytes
+		return startupSeconds{cold: median.cold * scale, cached: median.cached * scale}, err
 	}
-	return startTime{}, nil
 }
 
-// build replaces the sample with a share of each group, and returns its stores and their bytes. total is the
-// bytes of all groups.
+// medianOfPasses returns the medians of samplePasses cold and cached passes. The caller has done the first cold
+// pass, which took firstCold seconds. The passes alternate, so that each cold pass warms the cache for the next.
+func (s *storeSampler) medianOfPasses(
+	ctx context.Context, stores []sampleStore, op storeOp, firstCold float64,
+) (startupSeconds, error) {
+	cold := []float64{firstCold}
+	var cached []float64
+	for range samplePasses {
+		seconds, err := s.pass(ctx, stores, op)
+		if err != nil {
+			return startupSeconds{}, err
+		}
+		cached = append(cached, seconds)
+		if len(cold) == samplePasses {
+			break
+		}
+		seconds, err = s.coldPass(ctx, stores, op)
+		if err != nil {
+			return startupSeconds{}, err
+		}
+		cold = append(cold, seconds)
+	}
+	return startupSeconds{cold: measure.Median(cold), cached: measure.Median(cached)}, nil
+}
+
+// build replaces the sample with one that has a share of the bytes of each group. It returns the stores and
+// their bytes. The groups divide the sample's streams in proportion to their bytes.
 func (s *storeSampler) build(
-	ctx context.Context, groups []sampleGroup, share, total float64,
+	ctx context.Context, groups []sampleGroup, share float64,
 ) (stores []sampleStore, bytes float64, _ error) {
 	if err := os.RemoveAll(s.dir); err != nil {
 		return nil, 0, err
 	}
-	concurrency := float64(min(max(runtime.GOMAXPROCS(0), minSampleStreams), maxSampleStreams))
+	totalBytes := sampleGroupBytes(groups)
+	totalStreams := max(runtime.GOMAXPROCS(0), minSampleStreams)
+	totalStreams = min(totalStreams, maxSampleStreams)
 	for _, g := range groups {
-		streams := min(g.Count, int(math.Ceil(concurrency*g.bytes/total)))
+		proportionalStreams := int(math.Ceil(float64(totalStreams) * g.bytes / totalBytes))
+		streams := min(g.Count, proportionalStreams)
 		for range streams {
-			messages := int64(math.Ceil(share * g.bytes / float64(streams) / float64(g.RecordSize())))
+			bytesPerStream := share * g.bytes / float64(streams)
+			messages := int64(math.Ceil(bytesPerStream / float64(g.RecordSize())))
 			store, err := s.buildStore(ctx, streamName(len(stores)), g.StreamGroup, messages)
 			if err != nil {
 				return nil, 0, err
 			}
-			stores, bytes = append(stores, store), bytes+float64(messages*g.RecordSize())
+			stores = append(stores, store)
+			bytes += float64(messages * g.RecordSize())
 		}
 	}
 	return stores, bytes, nil
 }
 
-// buildStore creates a store with the blocks of g, and as many messages per key.
+// buildStore creates, fills and closes a store that has the block size, the message size and the messages per
+// key of g. If g has no keys or its size is unknown, all messages share one subject.
 func (s *storeSampler) buildStore(
 	ctx context.Context, name string, g workload.StreamGroup, messages int64,
 ) (sampleStore, error) {
-	perKey := messages
+	messagesPerKey := messages
 	if size, known := g.FullSize(); known && g.EffectiveKeys() > 0 {
-		perKey = max(1, int64(size)/g.RecordSize()/int64(g.EffectiveKeys()))
+		groupMessages := int64(size) / g.RecordSize()
+		messagesPerKey = max(1, groupMessages/int64(g.EffectiveKeys()))
 	}
 	config := natsfs.StoreConfig{
-		Name: name, Subjects: []string{subjectPrefix + ".>"}, BlockSize: natsfs.StreamBlockSize(limitsOf(s.server, g)),
-		Compression: natsfs.Compression(g.Config.Compression), Cipher: natsfs.Cipher(s.server.Cipher), Key: s.key,
-		AsyncFlush: true,
+		Name:        name,
+		Subjects:    []string{subjectPrefix + ".>"},
+		BlockSize:   uint64(streamBlockSize(s.server, g)),
+		Compression: natsfs.Compression(g.Config.Compression),
+		Cipher:      natsfs.Cipher(s.server.Cipher),
+		Key:         s.key,
+		AsyncFlush:  true,
 	}
 	if g.Config.MaxMsgsPerSubject > 0 {
-		config.PerSubject = int(perKey)
+		config.PerSubject = int(messagesPerKey)
 	}
-	sample := sampleStore{filepath.Join(s.dir, name), config}
+	sample := sampleStore{dir: filepath.Join(s.dir, name), config: config}
 	store, err := natsfs.OpenStore(sample.dir, config)
 	if err != nil {
 		return sample, err
 	}
-	keys := (messages + perKey - 1) / perKey
-	payloads := newPayloadPool(g.Size)
-	for n := int64(0); n < messages && err == nil; n++ {
-		_, err = payloads.storeMsg(store, subjectPrefix+"."+strconv.FormatInt(n%keys, 10))
-		err = cmp.Or(err, context.Cause(ctx))
-	}
+	keys := (messages + messagesPerKey - 1) / messagesPerKey // rounded up
+	err = fillKeysInTurn(ctx, store, messages, keys, g.Size)
 	return sample, errors.Join(err, store.Close())
 }
 
-// pass runs op on all stores at once, and returns the seconds until the last is done.
-func (s *storeSampler) pass(ctx context.Context, stores []sampleStore, op storeOp, cold bool) (float64, error) {
-	if cold {
-		if err := s.evict(); err != nil {
-			return 0, err
+// fillKeysInTurn stores messages of the given size, whose subjects cycle through a number of keys.
+func fillKeysInTurn(ctx context.Context, store *natsfs.Store, messages, keys int64, size units.Size) error {
+	payloads := newPayloadPool(size)
+	for n := range messages {
+		subject := subjectPrefix + "." + strconv.FormatInt(n%keys, 10)
+		if _, err := payloads.storeMsg(store, subject); err != nil {
+			return err
+		}
+		if err := context.Cause(ctx); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// pass runs op on all stores at once, and returns the seconds until the last store is done.
+func (s *storeSampler) pass(ctx context.Context, stores []sampleStore, op storeOp) (float64, error) {
 	began := time.Now()
 	err := forEach(ctx, len(stores), len(stores), func(i int) error { return op(stores[i]) })
 	return time.Since(began).Seconds(), err
 }
 
-// evict evicts the blocks, their keys and a large index. The other files are read once per stream, so their
-// cost must not be scaled.
+// coldPass is a pass after the sample has been evicted from the page cache.
+func (s *storeSampler) coldPass(ctx context.Context, stores []sampleStore, op storeOp) (float64, error) {
+	if err := s.evict(); err != nil {
+		return 0, err
+	}
+	return s.pass(ctx, stores, op)
+}
+
+// evict syncs the sample, and evicts the files that grow with a stream from the page cache. The other files are
+// read once per stream, so their cost must not be scaled up by the bytes.
 func (s *storeSampler) evict() error {
-	const smallIndex = 64 << 10
 	if err := Syncfs(s.dir); err != nil {
 		return err
 	}
-	cache, err := evictFiles(s.dir, func(path string, size int64) bool {
-		ofBlock := slices.Contains([]string{".blk", ".key"}, filepath.Ext(path))
-		return filepath.Base(filepath.Dir(path)) == "msgs" && (ofBlock || size > smallIndex)
-	})
-	if err == nil {
-		s.cache = addCache(s.cache, cache)
+	cache, err := evictFiles(s.dir, growsWithStream)
+	if err != nil {
+		return err
 	}
-	return err
+	s.cache = addCache(s.cache, cache)
+	return nil
+}
+
+// growsWithStream reports whether a file of a store is a block, the encryption key of a block, or a large index.
+func growsWithStream(path string, size int64) bool {
+	const smallIndexBytes = 64 << 10
+	if filepath.Base(filepath.Dir(path)) != "msgs" {
+		return false
+	}
+	extension := filepath.Ext(path)
+	return extension == ".blk" || extension == ".key" || size > smallIndexBytes
 }

@@ -46,12 +46,12 @@ func TestSampleMirrorsGroups(t *testing.T) {
 	events := group{Count: 1, Size: 936, Stored: 3e9}
 	bucket := group{Count: 1, Size: 36, Keys: 5e6, Config: workload.StreamConfig{MaxMsgsPerSubject: 2}}
 	s := &storeSampler{dir: t.TempDir(), server: w.Server, key: natsfs.NewKey()}
-	stores, bytes, err := s.build(t.Context(), []sampleGroup{{events, 3e9}, {bucket, 1e9}}, 1.0/4000, 4e9)
+	stores, bytes, err := s.build(t.Context(), []sampleGroup{{events, 3e9}, {bucket, 1e9}}, 1.0/4000)
 	if err != nil || len(stores) != 2 || bytes != 1e6 {
 		t.Fatalf("%d stores of %v bytes, error %v; want 2 of 1 MB", len(stores), bytes, err)
 	}
 	for i, want := range []uint64{750, 2500} {
-		for _, op := range []storeOp{scan, openCrashed} {
+		for _, op := range []storeOp{scanStore, openCrashed} {
 			if err := op(stores[i]); err != nil {
 				t.Fatal(err)
 			}
