@@ -86,11 +86,7 @@ func (p Emulation) open(ctx context.Context, env *Env, dir string) (*emulator, e
 
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout(e.workload), ErrAborted)
 	defer cancel()
-	fill := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
-	if p.BesideLiveData {
-		fill.rate = maxLiveBytesPerSecond
-	}
-	err = e.createAssets(timeoutCtx, fill)
+	err = e.createAssets(timeoutCtx, newPrefiller(p.BesideLiveData))
 	switch {
 	case err == nil:
 		return e, nil

@@ -21,10 +21,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
-	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -44,23 +45,38 @@ const (
 // prefiller is what the streams of an emulator share while they are filled.
 type prefiller struct {
 	deadline time.Time
-	rate     float64 // bytes per second of all streams; 0 for no limit
+	limiter  *rate.Limiter // of the bytes of all streams; nil for no limit
 
 	mu    sync.Mutex
-	next  time.Time      // when the rate allows another chunk
 	cache *measure.Cache // of the blocks that must be cold; nil if there are none
 }
 
-// pace waits until the rate allows a number of bytes to be written.
+// newPrefiller returns a prefiller whose maxPrefillTime starts now. Beside live data, it limits the streams to
+// maxLiveBytesPerSecond, with a burst of one prefillChunk.
+func newPrefiller(besideLiveData bool) *prefiller {
+	p := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
+	if besideLiveData {
+		p.limiter = rate.NewLimiter(maxLiveBytesPerSecond, prefillChunk)
+	}
+	return p
+}
+
+// pace waits until the limiter allows a number of bytes to be written. If ctx is done first, it returns the
+// cause.
+//
+// It does not use WaitN, which drops the cause, and fails before the deadline of ctx if the wait would pass it.
+// open would report such an early failure as an error of the volume rather than as a timeout.
 func (p *prefiller) pace(ctx context.Context, bytes int64) error {
-	if p.rate == 0 {
+	if p.limiter == nil {
 		return context.Cause(ctx)
 	}
-	p.mu.Lock()
-	wait := max(0, time.Until(p.next))
-	p.next = time.Now().Add(wait + units.FromSeconds(float64(bytes)/p.rate))
-	p.mu.Unlock()
-	return sleep(ctx, wait)
+	// A block or a large message can exceed the burst, which is the most that one reservation may take.
+	burst := int64(p.limiter.Burst())
+	var delay time.Duration
+	for left := bytes; left > 0; left -= burst {
+		delay = p.limiter.ReserveN(time.Now(), int(min(left, burst))).Delay()
+	}
+	return sleep(ctx, delay)
 }
 
 // addEviction adds the result of an eviction to p.cache.

@@ -1,11 +1,15 @@
 package probes
 
 import (
+	"context"
+	"errors"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/units"
 )
 
 // A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
@@ -33,4 +37,52 @@ func TestPrefillDeadline(t *testing.T) {
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
 		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
 	}
+}
+
+// Beside live data, all streams together write at the limit after one burst, whatever the size of their writes.
+func TestPrefillRate(t *testing.T) {
+	const (
+		streams        = 4
+		bytesPerStream = 12 * prefillChunk
+	)
+	for _, bytesPerWrite := range []int64{prefillChunk / 16, prefillChunk, 3 * prefillChunk / 2, 3 * prefillChunk} {
+		synctest.Test(t, func(t *testing.T) {
+			filler := newPrefiller(true)
+			time.Sleep(time.Minute) // idle time earns no more than the burst
+			start := time.Now()
+			err := forEach(t.Context(), streams, streams, func(int) error {
+				for range bytesPerStream / bytesPerWrite {
+					if err := filler.pace(t.Context(), bytesPerWrite); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+			want := units.FromSeconds((streams*bytesPerStream - prefillChunk) / maxLiveBytesPerSecond)
+			if got := time.Since(start); err != nil || (got-want).Abs() > time.Microsecond {
+				t.Errorf("writes of %d bytes took %v, error %v; want %v", bytesPerWrite, got, err, want)
+			}
+		})
+	}
+}
+
+// A wait that would pass the deadline lasts until the deadline, and then returns the cause.
+func TestPrefillPaceReturnsCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, ErrAborted)
+		defer cancel()
+		const tenSeconds = 10 * maxLiveBytesPerSecond
+		unlimited := newPrefiller(false)
+		start := time.Now()
+		if err := unlimited.pace(ctx, tenSeconds); err != nil || time.Since(start) > 0 {
+			t.Errorf("without a limit: error %v after %v, want no error and no wait", err, time.Since(start))
+		}
+		err := newPrefiller(true).pace(ctx, tenSeconds)
+		if waited := time.Since(start); !errors.Is(err, ErrAborted) || waited != time.Second {
+			t.Errorf("with a limit: error %v after %v, want ErrAborted after 1s", err, waited)
+		}
+		if err := unlimited.pace(ctx, 1); !errors.Is(err, ErrAborted) {
+			t.Errorf("without a limit, after the deadline: error %v, want ErrAborted", err)
+		}
+	})
 }
