@@ -28,6 +28,7 @@ func TestDataDoesNotRepeat(t *testing.T) {
 		"failover":               &Failover{Emulation{Workload: w}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			env := &Env{Dir: t.TempDir(), Duration: 200 * time.Millisecond}
 			if _, err := p.Run(t.Context(), env); err != nil {
 				t.Fatal(err)

@@ -12,8 +12,8 @@ import (
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
-// emulateUntilStored runs an emulation until each group that publishes has stored at least n messages.
-func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
+// openIdle opens an emulator without starting its load.
+func openIdle(t *testing.T, w workload.Workload) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
 	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
@@ -25,6 +25,14 @@ func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
 			t.Error(err)
 		}
 	})
+	e.start = time.Now()
+	return e
+}
+
+// emulateUntilStored runs an emulation until each group that publishes has stored at least n messages.
+func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
+	t.Helper()
+	e := openIdle(t, w)
 	e.startLoad(t.Context())
 	for _, g := range e.activeGroups() {
 		eventually(t, e, "the messages", func() bool { return storedMessages(g) >= n })
@@ -53,6 +61,7 @@ func eventually(t *testing.T, e *emulator, what string, done func() bool) {
 
 // Each kind of workload leaves the messages, Raft groups and state files that a server would.
 func TestEmulationKinds(t *testing.T) {
+	t.Parallel()
 	const all, always = -1, workload.SyncAlways // all that the limit allows
 	for name, tt := range map[string]struct {
 		change              Change
@@ -82,7 +91,8 @@ func TestEmulationKinds(t *testing.T) {
 		"KV with watchers": {func(g *group, _ *server) {
 			g.Keys, g.Config.MaxMsgsPerSubject, g.Consumers[0].Config.MemStorage = 5, 2, true
 		}, 10, 1, 0, false},
-		"erasing deletes": {func(g *group, _ *server) { g.EraseRate, g.Consumers = g.Rate, nil }, 0, 1, 0, true},
+		// Each erasure is an fsync. At a higher rate, a slow disk builds a backlog that the test must wait for.
+		"erasing deletes": {func(g *group, _ *server) { g.Rate, g.EraseRate, g.Consumers = 50, 50, nil }, 0, 1, 0, true},
 		"atomic batches":  {func(g *group, _ *server) { g.AtomicBatch = 10 }, all, 3, 2, false},
 		"atomic batches, R1": {
 			func(g *group, s *server) { g.AtomicBatch, g.Replicas, s.SyncInterval = 10, 1, always }, all, 0, 2, true,
@@ -158,6 +168,7 @@ func TestEmulationGroups(t *testing.T) {
 
 // Consumers that lag or replay move through old messages, and never get ahead of their rate.
 func TestEmulationOldReaders(t *testing.T) {
+	t.Parallel()
 	const lag = units.Duration(time.Hour)
 	for name, change := range map[string]Change{
 		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },

@@ -31,7 +31,7 @@ func TestEmulationStartsFull(t *testing.T) {
 // A volume that is too slow for the prefill gets no pass from a stream that is not cold.
 func TestPrefillDeadline(t *testing.T) {
 	t.Parallel()
-	e := emulateUntilStored(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
+	e := openIdle(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }))
 	late := &prefiller{deadline: time.Now().Add(-time.Second)}
 	s := newEmulatedStream(e, jsload.NewLayout(e.workload, "LATE", "late").Streams[0])
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {

@@ -23,23 +23,6 @@ func hugeBucket(g *group, s *server) {
 	s.Memory = 1 << 30
 }
 
-// openIdle opens an emulator without starting its load.
-func openIdle(t *testing.T, w workload.Workload) *emulator {
-	t.Helper()
-	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := e.close(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
-	e.start = time.Now()
-	return e
-}
-
 // The model has its own formula, because its package does not link nats-server.
 func TestModelBlockSize(t *testing.T) {
 	for _, config := range []workload.StreamConfig{
@@ -71,11 +54,13 @@ func TestSourceShares(t *testing.T) {
 }
 
 // Every get and put of a huge store reads a whole block from the volume, also after the sample has been used up.
+// The kernel counts the reads of the whole process, so this test must not run in parallel with others.
 func TestRandomReadsReachVolume(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs eviction from the page cache")
 	}
 	const operations = 6
+	counted := readsAreCounted(t)
 	for name, tt := range map[string]struct {
 		change       Change
 		block, loads float64
@@ -89,7 +74,6 @@ func TestRandomReadsReachVolume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := openIdle(t, OneGroup(hugeBucket, tt.change))
 			s := e.streams[0]
-			counted := readsAreCounted(t)
 			before := linux.Host.StorageIO().Read
 			for n := range int64(operations) {
 				if err := joinErrors(s.get(n), s.apply(s.publishOp(n))); err != nil {
@@ -126,6 +110,7 @@ func readsAreCounted(t *testing.T) bool {
 
 // A get that waits for its block holds the lock that publishers need, and counts as backlog.
 func TestSlowGetBlocksPublishers(t *testing.T) {
+	t.Parallel()
 	e := openIdle(t, OneGroup(hugeBucket))
 	s, g := e.streams[0], e.groups[0]
 	var block sampleBlock
@@ -163,6 +148,7 @@ func TestHugeBucketFitsSmallSpace(t *testing.T) {
 
 // Random reads must not saturate a volume with live data.
 func TestRandomReadsBesideLiveData(t *testing.T) {
+	t.Parallel()
 	for gets, want := range map[float64]bool{2: true, 30: false} {
 		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
 		if got := p.Info().RateLimited; got != want {
@@ -196,6 +182,7 @@ func TestMissesAreSpreadOverStreams(t *testing.T) {
 }
 
 func TestGetAfterErase(t *testing.T) {
+	t.Parallel()
 	s := openIdle(t, OneGroup(func(g *group, _ *server) {
 		g.Count, g.Replicas, g.Consumers = 1, 1, nil
 		g.Rate, g.EraseRate, g.GetRate, g.Stored = 2, 1, 100, 1<<20
