@@ -19,9 +19,9 @@ func await(ctx context.Context, fn func() error) error {
 	}
 }
 
-// forEach calls fn(0) to fn(n-1), at most limit at a time, and returns the first error. An error does not stop
-// the other calls. If ctx is done, it returns without waiting for the calls in progress, which may be blocked
-// on the disk.
+// forEach calls fn(0) to fn(n-1), at most limit at a time, and returns the first error. An error does not
+// stop the other calls. If ctx is done, it returns without waiting for the calls in progress, which may be
+// blocked on the disk.
 func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 	return await(ctx, func() error {
 		var group errgroup.Group

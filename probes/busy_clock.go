@@ -6,8 +6,8 @@ import (
 )
 
 // busyClock measures the time in which at least one operation is in progress, like the utilization of iostat.
-// It is safe for concurrent use. A nil clock measures nothing, so that only streams with serial fsyncs pay for
-// the lock.
+// It is safe for concurrent use. A nil clock measures nothing, so that only streams with serial fsyncs pay
+// for the lock.
 type busyClock struct {
 	mu     sync.Mutex
 	active int           // operations in progress

@@ -77,8 +77,8 @@ func (p *Failover) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	return rounds, joinErrors(err, e.err(), e.close(ctx))
 }
 
-// measureUnderLoad lets the load run for the time of a round, and then measures the storm and WriteFullState. A
-// phase that fails still returns its round, but is the last.
+// measureUnderLoad lets the load run for the time of a round, and then measures the storm and WriteFullState.
+// A phase that fails still returns its round, but is the last.
 func (p *Failover) measureUnderLoad(
 	ctx context.Context, env *Env, e *emulator, groupDirs []string,
 ) (measure.Rounds, error) {
@@ -110,8 +110,8 @@ func (p *Failover) measureElection(
 	return p.electionRound(storm, start, stats), storm.err(ctx)
 }
 
-// electionRound returns the round of a storm. It scales the storm's latencies, in place, up to all Raft groups
-// of the workload.
+// electionRound returns the round of a storm. It scales the storm's latencies, in place, up to all Raft
+// groups of the workload.
 func (p *Failover) electionRound(storm stormResult, start time.Time, stats measure.SystemStats) measure.Round {
 	scale := float64(p.Workload.RaftGroups()) / float64(storm.groups)
 	for i, latency := range storm.latencies {
@@ -136,8 +136,8 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 // syncHeadStart lets a sync take its locks before WriteFullState asks for them.
 const syncHeadStart = time.Millisecond
 
-// measureFullStateDuringSync times WriteFullState during the periodic sync of a store. On a server the two timers
-// rarely coincide, but when they do, the stream is blocked for this latency.
+// measureFullStateDuringSync times WriteFullState during the periodic sync of a store. On a server the two
+// timers rarely coincide, but when they do, the stream is blocked for this latency.
 func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Store) (measure.Round, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
 	defer cancel()

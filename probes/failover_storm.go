@@ -55,9 +55,9 @@ func (s stormResult) distribution() *measure.Distribution {
 	return d
 }
 
-// runStorm makes the Raft groups in dirs all vote at once, each in its own goroutine as in nats-server. It waits
-// until all have finished, the timeout expires or ctx is done. Each group writes the new term, and then its vote
-// (processVoteRequest in nats-server's raft.go).
+// runStorm makes the Raft groups in dirs all vote at once, each in its own goroutine as in nats-server. It
+// waits until all have finished, the timeout expires or ctx is done. Each group writes the new term, and then
+// its vote (processVoteRequest in nats-server's raft.go).
 func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, timeout time.Duration) stormResult {
 	const term = 7 // any term after that of prepareGroups
 	storm := &electionStorm{

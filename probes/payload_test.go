@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A volume must gain nothing from compressing or deduplicating what a probe writes, within a file or across files.
+// A volume must gain nothing from compressing or deduplicating what a probe writes, within a file or across
+// files.
 func TestDataDoesNotRepeat(t *testing.T) {
 	w := OneGroup(func(g *group, _ *server) {
 		g.Rate = 100

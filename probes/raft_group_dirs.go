@@ -28,8 +28,8 @@ func groupFootprint(n int64) Footprint {
 // votedPeer is a Raft peer ID, which has 8 bytes.
 const votedPeer = "storebch"
 
-// prepareGroups creates and syncs the directories of n Raft groups under dir, and returns their paths. As on a
-// running server, each already has a term and vote file from an earlier election.
+// prepareGroups creates and syncs the directories of n Raft groups under dir, and returns their paths. As on
+// a running server, each already has a term and vote file from an earlier election.
 func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
 	dirs := make([]string, n)
 	earlierVote := natsfs.TermVote(1, votedPeer)

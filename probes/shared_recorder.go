@@ -8,8 +8,8 @@ import (
 	"storebench/results/measure"
 )
 
-// sharedRecorder is a measure.Recorder that can be read while its writers are still running, or are blocked on
-// the disk. Each writer has a shard of its own, up to maxShards, so the locks are rarely contended.
+// sharedRecorder is a measure.Recorder that can be read while its writers are still running, or are blocked
+// on the disk. Each writer has a shard of its own, up to maxShards, so the locks are rarely contended.
 type sharedRecorder struct {
 	recorder *measure.Recorder
 	locks    []sync.Mutex // one per shard

@@ -21,8 +21,8 @@ import (
 //   - reading the messages in the duplicate window
 //   - after a crash, reading every block to rebuild the index
 //
-// It repeats the parts with a warm cache, which shows whether the volume or the CPUs set the time. If the size
-// of the store is unknown, it measures neither the crash recovery nor the full scan of a stream.
+// It repeats the parts with a warm cache, which shows whether the volume or the CPUs set the time. If the
+// size of the store is unknown, it measures neither the crash recovery nor the full scan of a stream.
 type Startup struct{ Workload workload.Workload }
 
 // startupTimeout limits the whole probe. The samples are small on a slow volume.
@@ -123,8 +123,8 @@ func (p *Startup) measure(ctx context.Context, env *Env, stores *storeSampler) (
 	), nil
 }
 
-// keyIndexes returns, for each group of w, streams that have its keys with one tiny message each. Their index is
-// as large as the group's own, but they are much faster to write.
+// keyIndexes returns, for each group of w, streams that have its keys with one tiny message each. Their index
+// is as large as the group's own, but they are much faster to write.
 func keyIndexes(w workload.Workload) []sampleGroup {
 	var groups []sampleGroup
 	for _, g := range w.Streams {
@@ -137,7 +137,8 @@ func keyIndexes(w workload.Workload) []sampleGroup {
 	return groups
 }
 
-// duplicateWindows returns each group of w with the bytes that a server reads to rebuild its duplicate window.
+// duplicateWindows returns each group of w with the bytes that a server reads to rebuild its duplicate
+// window.
 func duplicateWindows(w workload.Workload) []sampleGroup {
 	var groups []sampleGroup
 	for _, g := range w.Streams {

@@ -14,8 +14,8 @@ import (
 	"storebench/profiles/workload"
 )
 
-// The most streams and consumers in an assetSample. The time to open them is proportional to their number, so it
-// is scaled up for a workload that has more.
+// The most streams and consumers in an assetSample. The time to open them is proportional to their number, so
+// it is scaled up for a workload that has more.
 const (
 	maxSampledStreams   = 128
 	maxSampledConsumers = 200
@@ -83,8 +83,8 @@ func (p *Startup) timeAssets(ctx context.Context, env *Env, stores *storeSampler
 	return p.timeAssetSample(ctx, filepath.Join(env.Dir, "server"), sample, stores)
 }
 
-// timeAssetSample builds a server with almost empty streams in dir, times its start with a cold page cache, and
-// scales that time up to the workload. It uses the key of stores, and replaces its eviction result.
+// timeAssetSample builds a server with almost empty streams in dir, times its start with a cold page cache,
+// and scales that time up to the workload. It uses the key of stores, and replaces its eviction result.
 //
 // A start has fsyncs even with a warm cache, so the CPU time of the cold start stands in for the cached time.
 func (p *Startup) timeAssetSample(

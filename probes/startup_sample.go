@@ -17,8 +17,8 @@ import (
 	"storebench/results/measure"
 )
 
-// A sample starts at minSampleBytes. It grows by the factor sampleGrowth, up to maxSampleBytes, for as long as
-// writing and reading it takes less than sampleGrowthTime.
+// A sample starts at minSampleBytes. It grows by the factor sampleGrowth, up to maxSampleBytes, for as long
+// as writing and reading it takes less than sampleGrowthTime.
 const (
 	minSampleBytes   = 8 << 20
 	maxSampleBytes   = 128 << 20
@@ -29,8 +29,8 @@ const (
 // samplePasses is how often a sample is timed, both cold and cached, so that one stall does not decide.
 const samplePasses = 3
 
-// A server recovers up to 64 streams at once. A sample has one stream per CPU within this range, which is enough
-// to keep the CPUs and the volume busy.
+// A server recovers up to 64 streams at once. A sample has one stream per CPU within this range, which is
+// enough to keep the CPUs and the volume busy.
 const (
 	minSampleStreams = 4
 	maxSampleStreams = 16
@@ -113,8 +113,8 @@ type storeSampler struct {
 	cache  *measure.Cache // what remained cached after the evictions
 }
 
-// extrapolate returns the time that op takes for all bytes of the groups, if their streams run it concurrently.
-// It times op on a sample, which grows while that is fast, and scales the time up by the bytes.
+// extrapolate returns the time that op takes for all bytes of the groups, if their streams run it
+// concurrently. It times op on a sample, which grows while that is fast, and scales the time up by the bytes.
 func (s *storeSampler) extrapolate(ctx context.Context, groups []sampleGroup, op storeOp) (startupSeconds, error) {
 	totalBytes := sampleGroupBytes(groups)
 	if totalBytes <= 0 {
@@ -140,8 +140,9 @@ func (s *storeSampler) extrapolate(ctx context.Context, groups []sampleGroup, op
 	}
 }
 
-// medianOfPasses returns the medians of samplePasses cold and cached passes. The caller has done the first cold
-// pass, which took firstCold seconds. The passes alternate, so that each cold pass warms the cache for the next.
+// medianOfPasses returns the medians of samplePasses cold and cached passes. The caller has done the first
+// cold pass, which took firstCold seconds. The passes alternate, so that each cold pass warms the cache for
+// the next.
 func (s *storeSampler) medianOfPasses(
 	ctx context.Context, stores []sampleStore, op storeOp, firstCold float64,
 ) (startupSeconds, error) {
@@ -255,8 +256,8 @@ func (s *storeSampler) coldPass(ctx context.Context, stores []sampleStore, op st
 	return s.pass(ctx, stores, op)
 }
 
-// evict syncs the sample, and evicts the files that grow with a stream from the page cache. The other files are
-// read once per stream, so their cost must not be scaled up by the bytes.
+// evict syncs the sample, and evicts the files that grow with a stream from the page cache. The other files
+// are read once per stream, so their cost must not be scaled up by the bytes.
 func (s *storeSampler) evict() error {
 	if err := Syncfs(s.dir); err != nil {
 		return err
@@ -269,7 +270,8 @@ func (s *storeSampler) evict() error {
 	return nil
 }
 
-// growsWithStream reports whether a file of a store is a block, the encryption key of a block, or a large index.
+// growsWithStream reports whether a file of a store is a block, the encryption key of a block, or a large
+// index.
 func growsWithStream(path string, size int64) bool {
 	const smallIndexBytes = 64 << 10
 	if filepath.Base(filepath.Dir(path)) != "msgs" {

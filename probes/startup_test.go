@@ -9,7 +9,8 @@ import (
 	"storebench/profiles/workload"
 )
 
-// Each time is scaled from a sample that took a part of the round, so a large enough store exceeds the whole round.
+// Each time is scaled from a sample that took a part of the round, so a large enough store exceeds the whole
+// round.
 func TestStartupScales(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

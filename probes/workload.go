@@ -107,8 +107,9 @@ func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, e *emulator
 	return rounds, err
 }
 
-// measureBlockLoads measures how fast a single stream loads cold and cached blocks, for each group with random
-// reads. It runs before the load starts. It may saturate the volume, so it is skipped beside live data.
+// measureBlockLoads measures how fast a single stream loads cold and cached blocks, for each group with
+// random reads. It runs before the load starts. It may saturate the volume, so it is skipped beside live
+// data.
 func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, e *emulator) (measure.Rounds, error) {
 	groups := e.groupsWithRandomReads()
 	if len(groups) == 0 || p.BesideLiveData {

@@ -58,9 +58,9 @@ func (s blockSampleSpec) footprint() Footprint {
 	return Footprint{Bytes: blocks*s.blockBytes + files*bytesPerFile, Files: files}
 }
 
-// blockSample is a store that stands in for the old blocks of a stream group, with the same block size, message
-// size, cipher and compression. Each block is unloaded after its use, so a few blocks cause the same reads as
-// a store of any size.
+// blockSample is a store that stands in for the old blocks of a stream group, with the same block size,
+// message size, cipher and compression. Each block is unloaded after its use, so a few blocks cause the same
+// reads as a store of any size.
 //
 // The blocks circulate through two queues:
 //
@@ -118,7 +118,8 @@ func (e *emulator) openBlockSample(ctx context.Context, filler *prefiller, g *em
 	return nil
 }
 
-// maxSampleFillTime ends the fill of a sample early on a slow volume, which reads few blocks in a round anyway.
+// maxSampleFillTime ends the fill of a sample early on a slow volume, which reads few blocks in a round
+// anyway.
 const maxSampleFillTime = 10 * time.Second
 
 // fill writes and queues the cached blocks, and then the cold blocks.
@@ -169,8 +170,8 @@ func (s *blockSample) writeBlock(g *emulatedGroup, i int64) (sampleBlock, error)
 	return sampleBlock{path: paths[i], firstSeq: firstSeq}, nil
 }
 
-// appendMessages stores count messages, with subjects that pad them to exactly the RecordSize of g. The subjects
-// are all the same, unless each load is to rebuild an index of keys.
+// appendMessages stores count messages, with subjects that pad them to exactly the RecordSize of g. The
+// subjects are all the same, unless each load is to rebuild an index of keys.
 func (s *blockSample) appendMessages(g *emulatedGroup, count int64) error {
 	subjectLength := int(g.RecordSize() - recordBytes("", g.Size))
 	subject := fmt.Sprintf("%0*d", subjectLength, 0)

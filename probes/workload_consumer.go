@@ -283,7 +283,8 @@ func (c *emulatedConsumer) scheduleAck(delivery natsfs.Delivery) {
 	}
 }
 
-// completeDelivery tells the stream that the consumer is done with a message, which is then no longer pending.
+// completeDelivery tells the stream that the consumer is done with a message, which is then no longer
+// pending.
 func (c *emulatedConsumer) completeDelivery(delivery natsfs.Delivery) error {
 	err := c.stream.acknowledge(delivery.StreamSeq)
 	c.mu.Lock()
@@ -305,9 +306,9 @@ func (c *emulatedConsumer) updateState(op consumerOp) error {
 	return c.state.Deliver(op.Delivery)
 }
 
-// countStateWrite counts the write that an update of the state causes on a fast volume. nats-server writes the
-// state at most once per StateWriteInterval, so an update shares a write that is already scheduled. The real
-// writes are not counted, because a slow volume would lower the demand by coalescing more updates.
+// countStateWrite counts the write that an update of the state causes on a fast volume. nats-server writes
+// the state at most once per StateWriteInterval, so an update shares a write that is already scheduled. The
+// real writes are not counted, because a slow volume would lower the demand by coalescing more updates.
 func (c *emulatedConsumer) countStateWrite() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

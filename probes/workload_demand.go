@@ -18,8 +18,8 @@ const (
 	stagedBatchFsyncs = 5 // an atomic batch with one replica creates and syncs a store
 )
 
-// The cost of the file system's journal, for which the kernel charges no process. The sizes are those of ext4.
-// There is at most one commit per fsync, besides the periodic commits.
+// The cost of the file system's journal, for which the kernel charges no process. The sizes are those of
+// ext4. There is at most one commit per fsync, besides the periodic commits.
 const (
 	commitWrites     = 2
 	commitBytes      = 20 << 10        // typically
@@ -56,8 +56,8 @@ type ioCounts struct {
 	randomReadBytes float64 // of the cold blocks that gets and puts loaded
 }
 
-// demandMeter measures the I/O of a workloadRound. It caps each value at what this process can have caused, so
-// that the I/O of other programs is not counted.
+// demandMeter measures the I/O of a workloadRound. It caps each value at what this process can have caused,
+// so that the I/O of other programs is not counted.
 type demandMeter struct {
 	round         *workloadRound
 	device        *sampling.Sampler
@@ -141,8 +141,8 @@ func (c *ioCounts) addGroup(server workload.Server, g *emulatedGroup) {
 	}
 }
 
-// measurements returns the demand of the whole workload, or nil if no message was stored. The demand is scaled
-// up if only a fraction of the workload ran, and if the volume did not keep up.
+// measurements returns the demand of the whole workload, or nil if no message was stored. The demand is
+// scaled up if only a fraction of the workload ran, and if the volume did not keep up.
 func (m *demandMeter) measurements() []measure.Measurement {
 	total := m.lastSample()
 	if total.messages == 0 {
@@ -195,7 +195,8 @@ func (m *demandMeter) shortfall(total ioCounts) float64 {
 	return 1
 }
 
-// atFullRate returns what a measured rate would have been if the streams had kept up: the rate times shortfall.
+// atFullRate returns what a measured rate would have been if the streams had kept up: the rate times
+// shortfall.
 //
 // Random reads can almost stop one stream while its Raft log and the other streams go on, and shortfall would
 // multiply their I/O too. With random reads, the rate is therefore not scaled beyond the demand formula.
@@ -261,8 +262,8 @@ func (m *demandMeter) estimateWrites(total ioCounts, shortfall float64) writeEst
 // dataBytes returns the bytes of file data that reach the volume.
 func (m *demandMeter) dataBytes(total ioCounts) float64 {
 	bytes := total.dirtiedBytes
-	// The entries that a Raft log holds at the end of the round count as dirtied, since the log started empty.
-	// They never reach the volume if the next snapshot deletes them before their writeback.
+	// The entries that a Raft log holds at the end of the round count as dirtied, since the log started
+	// empty. They never reach the volume if the next snapshot deletes them before their writeback.
 	for _, s := range m.round.streams {
 		if s.log.raft == nil || m.round.workload.Server.LogReachesDisk(s.Group) {
 			continue

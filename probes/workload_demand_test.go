@@ -31,7 +31,9 @@ func TestDemandAddsGroups(t *testing.T) {
 // The device's counters can move the demand only within what this process can have caused.
 func TestDemandExcludesOtherPrograms(t *testing.T) {
 	const seconds = 10
-	own := ioCounts{seconds: seconds, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 100 * workload.RequestSize}
+	own := ioCounts{
+		seconds: seconds, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 100 * workload.RequestSize,
+	}
 	demand := func(deviceWrites, deviceBytes float64) (iops, throughput float64) {
 		total := own
 		total.deviceWrites, total.deviceBytes = deviceWrites, deviceBytes
@@ -42,9 +44,11 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 		return rounds.Readings(metrics.DemandDeviceIOPS).Median(), rounds.Readings(metrics.DemandWriteThroughput).Median()
 	}
 	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
-		"only the workload":     {4200, 27e6, 420, 2.7e6},
-		"another program":       {90_000, 900e6, 0, (own.dirtiedBytes + 50*commitBytes) / seconds},
-		"a few more writes":     {4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtiedBytes + 100*commitBytes) / seconds},
+		"only the workload": {4200, 27e6, 420, 2.7e6},
+		"another program":   {90_000, 900e6, 0, (own.dirtiedBytes + 50*commitBytes) / seconds},
+		"a few more writes": {
+			4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtiedBytes + 100*commitBytes) / seconds,
+		},
 		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtiedBytes / seconds},
 	} {
 		if iops, throughput := demand(tt.writes, tt.bytes); iops != tt.wantIOPS || throughput != tt.wantThroughput {
@@ -56,7 +60,8 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 // A quarter of the workload has a quarter of its demand.
 func TestDemandIsScaledToWholeWorkload(t *testing.T) {
 	total := ioCounts{
-		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 26e6, readBytes: 1e7, deviceWrites: 4200, deviceBytes: 27e6,
+		seconds: 10, messages: 10_000, stateWrites: 4000, fsyncs: 40, dirtiedBytes: 26e6, readBytes: 1e7,
+		deviceWrites: 4200, deviceBytes: 27e6,
 	}
 	demand := func(share float64) []measure.Measurement {
 		round := &workloadRound{emulator: &emulator{workload: OneGroup()}, share: share}

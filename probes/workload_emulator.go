@@ -275,8 +275,8 @@ func (e *emulator) stopRaftGroups() {
 	_ = stopping.Wait() // no call returns an error
 }
 
-// abandonStores abandons the stores of the streams and block samples, and returns the first error. A setup that
-// failed has opened only some of them.
+// abandonStores abandons the stores of the streams and block samples, and returns the first error. A setup
+// that failed has opened only some of them.
 func (e *emulator) abandonStores() error {
 	var abandoning errgroup.Group
 	abandoning.SetLimit(setupConcurrency)

@@ -91,7 +91,8 @@ func TestEmulationKinds(t *testing.T) {
 		"KV with watchers": {func(g *group, _ *server) {
 			g.Keys, g.Config.MaxMsgsPerSubject, g.Consumers[0].Config.MemStorage = 5, 2, true
 		}, 10, 1, 0, false},
-		// Each erasure is an fsync. At a higher rate, a slow disk builds a backlog that the test must wait for.
+		// Each erasure is an fsync. At a higher rate, a slow disk builds a backlog that the test must wait
+		// for.
 		"erasing deletes": {func(g *group, _ *server) { g.Rate, g.EraseRate, g.Consumers = 50, 50, nil }, 0, 1, 0, true},
 		"atomic batches":  {func(g *group, _ *server) { g.AtomicBatch = 10 }, all, 3, 2, false},
 		"atomic batches, R1": {
@@ -171,10 +172,14 @@ func TestEmulationOldReaders(t *testing.T) {
 	t.Parallel()
 	const lag = units.Duration(time.Hour)
 	for name, change := range map[string]Change{
-		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },
-		"a work queue's backlog":  func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
-		"replay":                  func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
-		"replay of a tiny stream": func(g *group, _ *server) { g.Consumers[0].ReplayRate, g.Rate, g.Stored = 300, 0.1, 16<<10 },
+		"lag":                    func(g *group, _ *server) { g.Consumers[0].Lag = lag },
+		"a work queue's backlog": func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
+		"replay":                 func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
+		"replay of a tiny stream": func(g *group, _ *server) {
+			g.Consumers[0].ReplayRate = 300
+			g.Rate = 0.1
+			g.Stored = 16 << 10
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -189,7 +194,9 @@ func TestEmulationOldReaders(t *testing.T) {
 				}
 			}
 			if s.Group.Config.RemovesOnAck() {
-				eventually(t, e, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
+				eventually(t, e, "their removal", func() bool {
+					return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50
+				})
 			}
 		})
 	}

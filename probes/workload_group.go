@@ -34,12 +34,14 @@ func (g *emulatedGroup) backlog(now time.Time) time.Duration {
 	return age
 }
 
-// oldestUnstored returns the due time of the first message that is not stored yet, which may be in the future.
+// oldestUnstored returns the due time of the first message that is not stored yet, which may be in the
+// future.
 func (g *emulatedGroup) oldestUnstored() time.Time {
 	return g.earliest(func(s *emulatedStream) time.Time { return s.messageDue(s.stored.Load()) })
 }
 
-// oldestUnanswered returns the due time of the first get that is not answered yet, which may be in the future.
+// oldestUnanswered returns the due time of the first get that is not answered yet, which may be in the
+// future.
 func (g *emulatedGroup) oldestUnanswered() time.Time {
 	return g.earliest(func(s *emulatedStream) time.Time { return s.getDue(s.answered.Load()) })
 }

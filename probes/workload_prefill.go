@@ -51,8 +51,8 @@ type prefiller struct {
 	cache *measure.Cache // of the blocks that must be cold; nil if there are none
 }
 
-// newPrefiller returns a prefiller whose maxPrefillTime starts now. Beside live data, it limits the streams to
-// maxLiveBytesPerSecond, with a burst of one prefillChunk.
+// newPrefiller returns a prefiller whose maxPrefillTime starts now. Beside live data, it limits the streams
+// to maxLiveBytesPerSecond, with a burst of one prefillChunk.
 func newPrefiller(besideLiveData bool) *prefiller {
 	p := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
 	if besideLiveData {
@@ -64,8 +64,8 @@ func newPrefiller(besideLiveData bool) *prefiller {
 // pace waits until the limiter allows a number of bytes to be written. If ctx is done first, it returns the
 // cause.
 //
-// It does not use WaitN, which drops the cause, and fails before the deadline of ctx if the wait would pass it.
-// open would report such an early failure as an error of the volume rather than as a timeout.
+// It does not use WaitN, which drops the cause, and fails before the deadline of ctx if the wait would pass
+// it. open would report such an early failure as an error of the volume rather than as a timeout.
 func (p *prefiller) pace(ctx context.Context, bytes int64) error {
 	if p.limiter == nil {
 		return context.Cause(ctx)
@@ -86,8 +86,8 @@ func (p *prefiller) addEviction(cache *measure.Cache) {
 	p.cache = addCache(p.cache, cache)
 }
 
-// fillOldMessages calls fillOld for every stream. Large streams are filled a few at a time, so that they do not
-// flood a slow volume. Small streams are filled many at a time, so that they share their fsyncs.
+// fillOldMessages calls fillOld for every stream. Large streams are filled a few at a time, so that they do
+// not flood a slow volume. Small streams are filled many at a time, so that they share their fsyncs.
 func (e *emulator) fillOldMessages(ctx context.Context, filler *prefiller) error {
 	var small, large []*emulatedStream
 	for _, s := range e.streams {
@@ -105,8 +105,8 @@ func (e *emulator) fillOldMessages(ctx context.Context, filler *prefiller) error
 	return forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, filler) })
 }
 
-// fillOld stores the messages that are on the disk at the start, closes the store, and evicts its cold blocks.
-// In a KV bucket, it gives each key its full history, so that every later put replaces a value.
+// fillOld stores the messages that are on the disk at the start, closes the store, and evicts its cold
+// blocks. In a KV bucket, it gives each key its full history, so that every later put replaces a value.
 func (s *emulatedStream) fillOld(ctx context.Context, filler *prefiller) error {
 	oldMessages := s.steady.Prefill - s.steady.Dirty
 	bucketValues := int64(s.Keys * valuesPerKey(s.Group))

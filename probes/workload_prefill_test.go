@@ -12,7 +12,8 @@ import (
 	"storebench/internal/units"
 )
 
-// A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
+// A full stream deletes one old message for each new one, and all of its old blocks but the first are
+// evicted.
 func TestEmulationStartsFull(t *testing.T) {
 	t.Parallel()
 	e := emulateUntilStored(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
@@ -39,7 +40,8 @@ func TestPrefillDeadline(t *testing.T) {
 	}
 }
 
-// Beside live data, all streams together write at the limit after one burst, whatever the size of their writes.
+// Beside live data, all streams together write at the limit after one burst, whatever the size of their
+// writes.
 func TestPrefillRate(t *testing.T) {
 	const (
 		streams        = 4

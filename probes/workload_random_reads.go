@@ -2,9 +2,9 @@ package probes
 
 // This file adds gets to an emulator, and the block loads of gets and KV puts; see workload.RandomReads.
 //
-// The emulated streams hold only their newest messages. Where a full-size store would have to load a block for
-// an operation, the operation loads a block of its group's blockSample instead, while it holds the lock of its
-// own stream.
+// The emulated streams hold only their newest messages. Where a full-size store would have to load a block
+// for an operation, the operation loads a block of its group's blockSample instead, while it holds the lock
+// of its own stream.
 
 import (
 	"context"
@@ -25,15 +25,15 @@ type randomReads struct {
 	getBytes, putBytes atomic.Int64
 }
 
-// randomReadSpec describes which of a group's gets and puts load a block, and the sample that they load it from.
-// It is zero if the group has no random reads.
+// randomReadSpec describes which of a group's gets and puts load a block, and the sample that they load it
+// from. It is zero if the group has no random reads.
 type randomReadSpec struct {
 	gets, puts loadShares
 	blocks     blockSampleSpec
 }
 
-// loadShares are the shares of the gets or puts that load a block of the sample, each from 0 to 1. The remaining
-// operations use the stream's own store.
+// loadShares are the shares of the gets or puts that load a block of the sample, each from 0 to 1. The
+// remaining operations use the stream's own store.
 type loadShares struct {
 	cold   float64 // from the volume
 	cached float64 // from the page cache
@@ -52,8 +52,8 @@ const (
 // in filestore.go).
 const subjectIndexExpiry = 2 * time.Minute
 
-// randomReadSpecs returns a spec for each stream group. The specs follow from the whole workload, whatever share
-// of it runs.
+// randomReadSpecs returns a spec for each stream group. The specs follow from the whole workload, whatever
+// share of it runs.
 func (p Emulation) randomReadSpecs() []randomReadSpec {
 	w := p.Workload
 	// The groups divide SampleBytes in proportion to their cold reads, so each sample holds the reads of the
@@ -118,8 +118,8 @@ func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
 }
 
 // countSelected returns how many of the stream's first operations belong to an evenly spaced share of them.
-// Each stream of a group is shifted by phaseStep from the previous stream. An irrational step keeps the streams
-// from all loading a block at once.
+// Each stream of a group is shifted by phaseStep from the previous stream. An irrational step keeps the
+// streams from all loading a block at once.
 func (s *emulatedStream) countSelected(operations int64, share, phaseStep float64) int64 {
 	_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
 	return int64(float64(operations)*share + phase)
@@ -178,7 +178,8 @@ func (s *emulatedStream) get(n int64) error {
 	if source := s.sourceOf(n, random.gets); source != ownStore {
 		return random.loadBlock(source, &random.getBytes)
 	}
-	// This get must find its block in the heap, so it asks for the newest message, or always for the same key.
+	// This get must find its block in the heap, so it asks for the newest message, or always for the same
+	// key.
 	subject := ">"
 	if s.Group.Config.Kind() == workload.KindKV {
 		subject = s.Subject(0)

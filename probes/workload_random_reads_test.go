@@ -53,8 +53,8 @@ func TestSourceShares(t *testing.T) {
 	}
 }
 
-// Every get and put of a huge store reads a whole block from the volume, also after the sample has been used up.
-// The kernel counts the reads of the whole process, so this test must not run in parallel with others.
+// Every get and put of a huge store reads a whole block from the volume, also after the sample has been used
+// up. The kernel counts the reads of the whole process, so this test must not run in parallel with others.
 func TestRandomReadsReachVolume(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs eviction from the page cache")
@@ -65,11 +65,13 @@ func TestRandomReadsReachVolume(t *testing.T) {
 		change       Change
 		block, loads float64
 	}{
-		"bucket":           {nil, 4 << 20, 2 * operations},
-		"encrypted and s2": {func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, 4 << 20, 2 * operations},
-		"largest values":   {func(g *group, _ *server) { g.Size, g.Keys = 8<<20, 1 }, 8 << 20, 2 * operations},
-		"stream":           {func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 0, 0 }, 8 << 20, operations},
-		"enough memory":    {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
+		"bucket": {nil, 4 << 20, 2 * operations},
+		"encrypted and s2": {
+			func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, 4 << 20, 2 * operations,
+		},
+		"largest values": {func(g *group, _ *server) { g.Size, g.Keys = 8<<20, 1 }, 8 << 20, 2 * operations},
+		"stream":         {func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 0, 0 }, 8 << 20, operations},
+		"enough memory":  {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := openIdle(t, OneGroup(hugeBucket, tt.change))

@@ -67,8 +67,8 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 }
 
 // watchBacklog samples the backlog and the demand until the round ends. The round ends when its duration is
-// over and the busiest stream has been synced, or when a backlog reaches maxBacklog, which is a result and not
-// an error. It returns ErrAborted if the sync is still not done after syncGrace.
+// over and the busiest stream has been synced, or when a backlog reaches maxBacklog, which is a result and
+// not an error. It returns ErrAborted if the sync is still not done after syncGrace.
 func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) error {
 	w.backlogs = map[*emulatedGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
@@ -132,8 +132,8 @@ func (w *workloadRound) utilizations() []measure.Measurement {
 	return measured
 }
 
-// groupMeasurements returns the backlog of g and the latencies of its messages and gets, in a round that ended
-// at end.
+// groupMeasurements returns the backlog of g and the latencies of its messages and gets, in a round that
+// ended at end.
 func (w *workloadRound) groupMeasurements(g *emulatedGroup, end time.Time) []measure.Measurement {
 	backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.subject)
 	backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
@@ -149,9 +149,9 @@ func (w *workloadRound) groupMeasurements(g *emulatedGroup, end time.Time) []mea
 	return measured
 }
 
-// awaitLatencies waits for the operations that were due before end, and returns the latencies in recorder. The
-// operations are the messages or the gets of a group: rate is their number per second, and oldestDue returns
-// the due time of the oldest unfinished one.
+// awaitLatencies waits for the operations that were due before end, and returns the latencies in recorder.
+// The operations are the messages or the gets of a group: rate is their number per second, and oldestDue
+// returns the due time of the oldest unfinished one.
 //
 // It gives up once an operation has waited for maxBacklog. That operation then counts as censored, and the
 // operations behind it as missed.
@@ -192,8 +192,8 @@ func (b backlogSamples) final() float64 {
 	return slices.Min(b[len(b)-window:])
 }
 
-// peakSeries reduces samples, taken once per interval, to a series of about maxSeriesLen values. Each value is
-// the highest of the samples that it replaces.
+// peakSeries reduces samples, taken once per interval, to a series of about maxSeriesLen values. Each value
+// is the highest of the samples that it replaces.
 func peakSeries(samples []float64, interval time.Duration) *measure.Series {
 	samplesPerValue := max(1, len(samples)/maxSeriesLen)
 	series := &measure.Series{Interval: float64(samplesPerValue) * interval.Seconds(), Values: []float64{}}

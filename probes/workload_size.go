@@ -133,8 +133,9 @@ type similarStreams struct {
 	content   workload.SteadyState // of the first stream
 }
 
-// similarStreamSets divides the streams of w into sets, so that an estimate need not visit each of many streams.
-// The estimate stays an upper bound, because a later stream of a group needs no more than an earlier stream.
+// similarStreamSets divides the streams of w into sets, so that an estimate need not visit each of many
+// streams. The estimate stays an upper bound, because a later stream of a group needs no more than an earlier
+// stream.
 func similarStreamSets(w workload.Workload, horizon time.Duration) []similarStreams {
 	const growthDivisor = 16 // sets grow: each has 1/16 as many streams as precede it, and at least one
 	var sets []similarStreams
@@ -204,8 +205,8 @@ func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 
 // The block buffers in the heap. A stream uses its oldest block, its newest block and the newest block of its
 // Raft log. nats-server drops their buffers at every garbage collection and loads new ones, so each exists
-// several times. Workloads of 4, 20 and 200 streams peaked at 9 to 11 buffers per stream (one run each). Others
-// of 100 and 365 streams used about half as many.
+// several times. Workloads of 4, 20 and 200 streams peaked at 9 to 11 buffers per stream (one run each).
+// Others of 100 and 365 streams used about half as many.
 const (
 	buffersPerStream = 10
 	buffersPerReader = 3 // more, for each reader of old blocks
@@ -295,7 +296,8 @@ func (p Emulation) footprint() Footprint {
 	return total
 }
 
-// memory returns the bytes for the streams, and for the blocks of the samples that are cached or being loaded.
+// memory returns the bytes for the streams, and for the blocks of the samples that are cached or being
+// loaded.
 func (p Emulation) memory() int64 {
 	w := p.running()
 	bytes := emulationMemory(w, p.horizon())
@@ -362,11 +364,12 @@ func (p Emulation) shortage(limits Limits) measure.Resource {
 }
 
 // Fit implements Fitter. It lowers SampleBytes and then Fraction until the emulation is within limits. It
-// returns a caveat only if some keys are left out, because reports already state the fraction with the demand.
+// returns a caveat only if some keys are left out, because reports already state the fraction with the
+// demand.
 //
 // It ignores limits.Memory, so the runner refuses an emulation that lacks memory. Scaling down would hide
-// failures: a container's limit often allows only a small part of the load, and a volume that failed under the
-// whole load has passed under 15% of it.
+// failures: a container's limit often allows only a small part of the load, and a volume that failed under
+// the whole load has passed under 15% of it.
 func (p *Emulation) Fit(limits Limits) string {
 	p.Duration = limits.Time
 	// The sample shrinks first, because that does not lower the load.
@@ -395,8 +398,8 @@ func (p *Emulation) lowerFraction(limits Limits) {
 	}
 }
 
-// roundFractionToStreams rounds Fraction down to a whole number of streams of the busiest group, so that each of
-// those streams runs at its full rate. It changes nothing if that would leave no stream.
+// roundFractionToStreams rounds Fraction down to a whole number of streams of the busiest group, so that each
+// of those streams runs at its full rate. It changes nothing if that would leave no stream.
 func (p *Emulation) roundFractionToStreams() {
 	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
 	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 {
@@ -404,7 +407,8 @@ func (p *Emulation) roundFractionToStreams() {
 	}
 }
 
-// keysCaveat returns a caveat if the prefill stores fewer keys than the scaled workload has, and otherwise "".
+// keysCaveat returns a caveat if the prefill stores fewer keys than the scaled workload has, and otherwise
+// "".
 func (p Emulation) keysCaveat() string {
 	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
 	stored := keys(p.running())
@@ -415,7 +419,8 @@ func (p Emulation) keysCaveat() string {
 		units.Comma(stored), units.Comma(keys(p.Workload)))
 }
 
-// largestGroup returns the group of w with the highest quantity. Of several such groups, it returns the first.
+// largestGroup returns the group of w with the highest quantity. Of several such groups, it returns the
+// first.
 func largestGroup[T cmp.Ordered](w workload.Workload, quantity func(workload.StreamGroup) T) workload.StreamGroup {
 	return slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int {
 		return cmp.Compare(quantity(a), quantity(b))

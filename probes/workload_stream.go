@@ -109,7 +109,8 @@ func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
 	cfg.AsyncFlush = g.Replicated() || g.Async()
 	cfg.LogBacked = g.Replicated() && !s.syncsEachMessage()
 	if s.steady.Limit > 0 {
-		// max_bytes, max_msgs and max_age all delete the oldest message, so MaxMsgs stands in for any of them.
+		// max_bytes, max_msgs and max_age all delete the oldest message, so MaxMsgs stands in for any of
+		// them.
 		cfg.MaxMsgs = max(s.steady.Limit, int64(s.Keys))
 		cfg.MaxBytes = 0
 	} else {

@@ -42,7 +42,8 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 }
 
 // startStoreTimers starts both timers of the store that has the given turn, counted from 0. It calls onSynced
-// with the latency of each sync. WriteFullState is shifted by half of its period, to keep it away from the sync.
+// with the latency of each sync. WriteFullState is shifted by half of its period, to keep it away from the
+// sync.
 func (w *workloadRound) startStoreTimers(
 	ctx context.Context, store *natsfs.Store, turn, turns int, onSynced func(time.Duration),
 ) {

@@ -1,6 +1,6 @@
 // Package writeback ages the blocks of JetStream stores as on a long-running server. There, the kernel writes
-// each file back 30 s after it was first changed, and old blocks leave the page cache. A short run on a machine
-// with free memory would see neither effect.
+// each file back 30 s after it was first changed, and old blocks leave the page cache. A short run on a
+// machine with free memory would see neither effect.
 //
 //	block written              30 s later
 //	     ├── dirty, in the cache ──┼── written back ──► evicted, if the store is to be cold
@@ -64,8 +64,8 @@ func Run(ctx context.Context, stores []*Store) error {
 	return nil
 }
 
-// pass starts the writeback of all expired blocks at once, as the kernel does, and then evicts the blocks that
-// are to be cold.
+// pass starts the writeback of all expired blocks at once, as the kernel does, and then evicts the blocks
+// that are to be cold.
 func pass(stores []*Store, now time.Time) error {
 	var evictable []string
 	for _, s := range stores {
@@ -85,15 +85,16 @@ func pass(stores []*Store, now time.Time) error {
 	return nil
 }
 
-// evictAfterWriteback waits for the writeback of f, since pages in flight cannot be evicted, and then evicts f.
+// evictAfterWriteback waits for the writeback of f, since pages in flight cannot be evicted, and then evicts
+// f.
 func evictAfterWriteback(f *os.File) error {
 	awaitErr := volume.AwaitWriteback(f)
 	evictErr := volume.EvictCache(f)
 	return cmp.Or(awaitErr, evictErr)
 }
 
-// expire returns the paths of the blocks that are due for writeback, and the subset that is to be evicted too.
-// It updates cachedSince on the assumption that the caller does both.
+// expire returns the paths of the blocks that are due for writeback, and the subset that is to be evicted
+// too. It updates cachedSince on the assumption that the caller does both.
 func (s *Store) expire(now time.Time) (write, evict []string) {
 	blocks := Blocks(s.Dir)
 	if s.cachedSince == nil {
@@ -140,8 +141,8 @@ func (s *Store) backdate(blocks []string, now time.Time) {
 	}
 }
 
-// Blocks returns the paths of the message blocks of the store in dir, the oldest first. It returns none if they
-// cannot be listed.
+// Blocks returns the paths of the message blocks of the store in dir, the oldest first. It returns none if
+// they cannot be listed.
 func Blocks(dir string) []string {
 	dir = filepath.Join(dir, "msgs")
 	entries, _ := os.ReadDir(dir) // the store's own operations report a failing volume

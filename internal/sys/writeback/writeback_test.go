@@ -43,7 +43,8 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-// Dirty blocks are written back one by one as they reach 30 s. The oldest and the newest stay in the page cache.
+// Dirty blocks are written back one by one as they reach 30 s. The oldest and the newest stay in the page
+// cache.
 func TestExpire(t *testing.T) {
 	for _, evict := range []bool{true, false} {
 		s := newStore(t, 1, 2, 3, 4)
