@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A volume must gain nothing from compressing or deduplicating what a probe writes, within a file or across files.
+// A volume must gain nothing from compressing or deduplicating what a probe writes, within a file or across
+// files.
 func TestDataDoesNotRepeat(t *testing.T) {
 	w := OneGroup(func(g *group, _ *server) {
 		g.Rate = 100
@@ -28,6 +29,7 @@ func TestDataDoesNotRepeat(t *testing.T) {
 		"failover":               &Failover{Emulation{Workload: w}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			env := &Env{Dir: t.TempDir(), Duration: 200 * time.Millisecond}
 			if _, err := p.Run(t.Context(), env); err != nil {
 				t.Fatal(err)

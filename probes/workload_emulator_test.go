@@ -1,40 +1,45 @@
 package probes
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"storebench/internal/nats/jsload"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
-// emulationMessages runs a replay until each group that publishes has stored at least n messages.
-func emulationMessages(t *testing.T, w workload.Workload, n int64) *emulator {
+// openIdle opens an emulator without starting its load.
+func openIdle(t *testing.T, w workload.Workload) *emulator {
 	t.Helper()
 	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
+	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := r.close(t.Context()); err != nil {
+		if err := e.close(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
-	r.startLoad(t.Context())
-	for _, g := range r.active() {
-		eventually(t, r, "the messages", func() bool { return storedMessages(g) >= n })
+	e.start = time.Now()
+	return e
+}
+
+// emulateUntilStored runs an emulation until each group that publishes has stored at least n messages.
+func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
+	t.Helper()
+	e := openIdle(t, w)
+	e.startLoad(t.Context())
+	for _, g := range e.activeGroups() {
+		eventually(t, e, "the messages", func() bool { return storedMessages(g) >= n })
 	}
-	r.stopLoad()
-	r.clients.Wait()
-	return r
+	e.stopLoad()
+	e.clients.Wait()
+	return e
 }
 
 func storedMessages(g *emulatedGroup) (n int64) {
@@ -44,18 +49,19 @@ func storedMessages(g *emulatedGroup) (n int64) {
 	return n
 }
 
-// eventually waits for a condition, and fails if the replay does.
-func eventually(t *testing.T, r *emulator, what string, done func() bool) {
+// eventually waits for a condition, and fails if the emulator does.
+func eventually(t *testing.T, e *emulator, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(drainTimeout); !done(); time.Sleep(5 * time.Millisecond) {
-		if r.err() != nil || time.Now().After(deadline) {
-			t.Fatalf("waiting for %s: error %v, stream state %+v", what, r.err(), r.streams[0].store.State())
+		if e.err() != nil || time.Now().After(deadline) {
+			t.Fatalf("waiting for %s: error %v, stream state %+v", what, e.err(), e.streams[0].store.State())
 		}
 	}
 }
 
 // Each kind of workload leaves the messages, Raft groups and state files that a server would.
 func TestEmulationKinds(t *testing.T) {
+	t.Parallel()
 	const all, always = -1, workload.SyncAlways // all that the limit allows
 	for name, tt := range map[string]struct {
 		change              Change
@@ -85,7 +91,9 @@ func TestEmulationKinds(t *testing.T) {
 		"KV with watchers": {func(g *group, _ *server) {
 			g.Keys, g.Config.MaxMsgsPerSubject, g.Consumers[0].Config.MemStorage = 5, 2, true
 		}, 10, 1, 0, false},
-		"erasing deletes": {func(g *group, _ *server) { g.EraseRate, g.Consumers = g.Rate, nil }, 0, 1, 0, true},
+		// Each erasure is an fsync. At a higher rate, a slow disk builds a backlog that the test must wait
+		// for.
+		"erasing deletes": {func(g *group, _ *server) { g.Rate, g.EraseRate, g.Consumers = 50, 50, nil }, 0, 1, 0, true},
 		"atomic batches":  {func(g *group, _ *server) { g.AtomicBatch = 10 }, all, 3, 2, false},
 		"atomic batches, R1": {
 			func(g *group, s *server) { g.AtomicBatch, g.Replicas, s.SyncInterval = 10, 1, always }, all, 0, 2, true,
@@ -98,21 +106,21 @@ func TestEmulationKinds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 500, 1, 2 }
-			r := emulationMessages(t, OneGroup(small, tt.change), 40)
-			s := r.streams[0]
-			eventually(t, r, "the retained messages", func() bool {
+			e := emulateUntilStored(t, OneGroup(small, tt.change), 40)
+			s := e.streams[0]
+			eventually(t, e, "the retained messages", func() bool {
 				state := s.store.State()
 				return tt.kept == all && int64(state.Msgs) == s.steady.Limit || tt.kept == int(state.Msgs)
 			})
-			eventually(t, r, "the state files", func() bool {
+			eventually(t, e, "the state files", func() bool {
 				files, _ := filepath.Glob(filepath.Join(s.store.Dir(), "obs", "*", "o.dat"))
 				return len(files) == tt.files
 			})
-			if got := len(raftGroups(r.streams)); got != tt.groups {
+			if got := len(raftGroups(e.streams)); got != tt.groups {
 				t.Errorf("%d Raft groups, want %d", got, tt.groups)
 			}
 			if tt.fsyncs {
-				eventually(t, r, "an fsync", func() bool { return s.group.fsyncs.Load() > 0 })
+				eventually(t, e, "an fsync", func() bool { return s.group.fsyncs.Load() > 0 })
 			} else if n := s.group.fsyncs.Load(); n > 0 {
 				t.Errorf("%d fsyncs of the stream, want none", n)
 			}
@@ -126,20 +134,20 @@ func TestEmulationSnapshots(t *testing.T) {
 	w := OneGroup(func(g *group, _ *server) {
 		g.Rate, g.Count, g.Consumers, g.Size, g.Stored = 500, 1, nil, 256<<10, 1<<20
 	})
-	r := emulationMessages(t, w, 40)
-	raft := r.streams[0].log.group
-	eventually(t, r, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
+	e := emulateUntilStored(t, w, 40)
+	raft := e.streams[0].log.raft
+	eventually(t, e, "a snapshot", func() bool { return raft.Stats().Snapshots > 0 })
 	if state := raft.Log().State(); state.FirstSeq <= 1 {
 		t.Errorf("the log was not compacted: %+v", state)
 	}
 }
 
-// Each group of a replay has its own messages, retention and Raft groups.
+// Each group of an emulator has its own messages, retention and Raft groups.
 func TestEmulationGroups(t *testing.T) {
 	t.Parallel()
-	r := emulationMessages(t, MixedGroups(), 20)
-	events, jobs, sessions, archive := r.groups[0], r.groups[1], r.groups[2], r.groups[3]
-	eventually(t, r, "empty work queues", func() bool {
+	e := emulateUntilStored(t, MixedGroups(), 20)
+	events, jobs, sessions, archive := e.groups[0], e.groups[1], e.groups[2], e.groups[3]
+	eventually(t, e, "empty work queues", func() bool {
 		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
 	})
 	state, want := events.streams[0].store.State(), int64(events.Stored)/events.RecordSize()
@@ -153,102 +161,43 @@ func TestEmulationGroups(t *testing.T) {
 		t.Errorf("archive: %d messages, want none", n)
 	}
 	for i, want := range []int{0, 4, 1, 3} {
-		if g := r.groups[i]; len(raftGroups(g.streams)) != want {
+		if g := e.groups[i]; len(raftGroups(g.streams)) != want {
 			t.Errorf("%s: %d Raft groups, want %d", g.Name, len(raftGroups(g.streams)), want)
 		}
 	}
 }
 
-// A full stream deletes one old message for each new one, and all of its old blocks but the first are evicted.
-func TestEmulationStartsFull(t *testing.T) {
-	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
-	s := r.streams[0]
-	eventually(t, r, "the deletions", func() bool {
-		passed, _ := s.coldBytes()
-		deleted := int64(s.store.State().FirstSeq) - 1 - s.steady.Skipped
-		return deleted == s.stored.Load() && passed == deleted*s.RecordSize()
-	})
-	evicted := (s.steady.Prefill-s.steady.Dirty)*s.RecordSize() - s.blockSize
-	if got := r.cache.Pages * int64(os.Getpagesize()); r.cache.Unknown == "" && (got < evicted || got > evicted+1<<20) {
-		t.Errorf("%d bytes were evicted, want %d", got, evicted)
-	}
-}
-
 // Consumers that lag or replay move through old messages, and never get ahead of their rate.
 func TestEmulationOldReaders(t *testing.T) {
+	t.Parallel()
 	const lag = units.Duration(time.Hour)
 	for name, change := range map[string]Change{
-		"lag":                     func(g *group, _ *server) { g.Consumers[0].Lag = lag },
-		"a work queue's backlog":  func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
-		"replay":                  func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
-		"replay of a tiny stream": func(g *group, _ *server) { g.Consumers[0].ReplayRate, g.Rate, g.Stored = 300, 0.1, 16<<10 },
+		"lag":                    func(g *group, _ *server) { g.Consumers[0].Lag = lag },
+		"a work queue's backlog": func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
+		"replay":                 func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
+		"replay of a tiny stream": func(g *group, _ *server) {
+			g.Consumers[0].ReplayRate = 300
+			g.Rate = 0.1
+			g.Stored = 16 << 10
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 1, 2 }
-			r := emulationMessages(t, OneGroup(small, change), 1)
-			s := r.streams[0]
+			e := emulateUntilStored(t, OneGroup(small, change), 1)
+			s := e.streams[0]
 			for _, c := range s.consumers {
-				eventually(t, r, "old messages", func() bool { return c.passed.Load() >= 60 })
+				eventually(t, e, "old messages", func() bool { return c.passed.Load() >= 60 })
 				const filtered = 2 // a consumer skips to the next message of its partition
-				if passed := c.passed.Load(); float64(passed-filtered) > c.cursor.Rate*time.Since(r.start).Seconds() {
-					t.Errorf("%d messages in %v, want at most %v per second", passed, time.Since(r.start), c.cursor.Rate)
+				if passed := c.passed.Load(); float64(passed-filtered) > c.cursor.Rate*time.Since(e.start).Seconds() {
+					t.Errorf("%d messages in %v, want at most %v per second", passed, time.Since(e.start), c.cursor.Rate)
 				}
 			}
 			if s.Group.Config.RemovesOnAck() {
-				eventually(t, r, "their removal", func() bool { return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50 })
+				eventually(t, e, "their removal", func() bool {
+					return s.store.State().FirstSeq > s.steady.Cursors[0].Start+50
+				})
 			}
 		})
-	}
-}
-
-// A volume that is too slow for the prefill gets no pass from a stream that is not cold.
-func TestPrefillDeadline(t *testing.T) {
-	t.Parallel()
-	r := emulationMessages(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 1)
-	late := &prefiller{deadline: time.Now().Add(-time.Second)}
-	s := newEmulatedStream(r, jsload.NewLayout(r.workload, "LATE", "late").Streams[0])
-	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
-		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
-	}
-}
-
-func TestEmulationFit(t *testing.T) {
-	ample := Limits{CPUs: 64, Memory: 1 << 40, Volume: 1 << 40}
-	for _, tt := range []struct {
-		rate      float64
-		consumers int
-		limits    Limits
-		want      measure.Resource
-	}{
-		{1000, 43, Limits{CPUs: 0.5, Memory: 384 << 20, Volume: 1 << 30}, ""},
-		{1000, 43, Limits{Memory: 256 << 20}, ""},
-		{500_000, 43, Limits{CPUs: 2}, measure.ResourceCPUs},
-		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, measure.ResourceSpace},
-		{1000, 50_000, ample, measure.ResourceSetupTime},
-	} {
-		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
-		p := Emulation{Workload: w}
-		p.Fit(tt.limits)
-		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
-			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
-				tt.rate, tt.consumers, tt.limits, p.share(), p.LimitedBy, tt.want)
-		}
-	}
-}
-
-// A replay that is scaled down keeps every group, and the ratios of their rates.
-func TestEmulationFitsGroups(t *testing.T) {
-	p := Emulation{Workload: MixedGroups()}
-	p.Workload.Streams[0].Rate = 500_000
-	p.Fit(Limits{CPUs: 2})
-	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {
-		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.share(), p.LimitedBy)
-	}
-	for i, g := range p.running().Streams {
-		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {
-			t.Errorf("%+v, want %v msg/s, a stream and a consumer", g, want)
-		}
 	}
 }

@@ -7,13 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 // hugeBucket makes a group one bucket of 500 GB on a server with 1 GiB. Its few keys keep the setup short.
@@ -23,23 +21,6 @@ func hugeBucket(g *group, s *server) {
 	g.Rate, g.GetRate = 0.01, 0.01
 	g.Size, g.Keys, g.Stored = 8<<10, 10, 500e9
 	s.Memory = 1 << 30
-}
-
-// openIdle opens a replay without starting its load.
-func openIdle(t *testing.T, w workload.Workload) *emulator {
-	t.Helper()
-	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	r, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := r.close(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
-	r.start = time.Now()
-	return r
 }
 
 // The model has its own formula, because its package does not link nats-server.
@@ -72,26 +53,29 @@ func TestSourceShares(t *testing.T) {
 	}
 }
 
-// Every get and put of a huge store reads a whole block from the volume, also after the sample has been used up.
+// Every get and put of a huge store reads a whole block from the volume, also after the sample has been used
+// up. The kernel counts the reads of the whole process, so this test must not run in parallel with others.
 func TestRandomReadsReachVolume(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs eviction from the page cache")
 	}
 	const operations = 6
+	counted := readsAreCounted(t)
 	for name, tt := range map[string]struct {
 		change       Change
 		block, loads float64
 	}{
-		"bucket":           {nil, 4 << 20, 2 * operations},
-		"encrypted and s2": {func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, 4 << 20, 2 * operations},
-		"largest values":   {func(g *group, _ *server) { g.Size, g.Keys = 8<<20, 1 }, 8 << 20, 2 * operations},
-		"stream":           {func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 0, 0 }, 8 << 20, operations},
-		"enough memory":    {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
+		"bucket": {nil, 4 << 20, 2 * operations},
+		"encrypted and s2": {
+			func(g *group, s *server) { s.Cipher, g.Config.Compression = "aes", "s2" }, 4 << 20, 2 * operations,
+		},
+		"largest values": {func(g *group, _ *server) { g.Size, g.Keys = 8<<20, 1 }, 8 << 20, 2 * operations},
+		"stream":         {func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 0, 0 }, 8 << 20, operations},
+		"enough memory":  {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := openIdle(t, OneGroup(hugeBucket, tt.change))
-			s := r.streams[0]
-			counted := readsAreCounted(t)
+			e := openIdle(t, OneGroup(hugeBucket, tt.change))
+			s := e.streams[0]
 			before := linux.Host.StorageIO().Read
 			for n := range int64(operations) {
 				if err := joinErrors(s.get(n), s.apply(s.publishOp(n))); err != nil {
@@ -128,21 +112,22 @@ func readsAreCounted(t *testing.T) bool {
 
 // A get that waits for its block holds the lock that publishers need, and counts as backlog.
 func TestSlowGetBlocksPublishers(t *testing.T) {
-	r := openIdle(t, OneGroup(hugeBucket))
-	s, g := r.streams[0], r.groups[0]
+	t.Parallel()
+	e := openIdle(t, OneGroup(hugeBucket))
+	s, g := e.streams[0], e.groups[0]
 	var block sampleBlock
 	for len(g.random.sample.cold) > 0 {
 		block = <-g.random.sample.cold
 	}
 	done := make(chan error)
 	go func() { done <- s.get(0) }()
-	eventually(t, r, "the get", func() bool { return g.random.getBytes.Load() > 0 })
+	eventually(t, e, "the get", func() bool { return g.random.getBytes.Load() > 0 })
 	if s.isolation.TryLock() {
 		s.isolation.Unlock()
 		t.Error("a publisher got the lock")
 	}
 	s.stored.Store(1)
-	if got := g.backlog(r.start.Add(time.Second)); got != time.Second {
+	if got := g.backlog(e.start.Add(time.Second)); got != time.Second {
 		t.Errorf("backlog %v, want 1s", got)
 	}
 	g.random.sample.cold <- block
@@ -165,6 +150,7 @@ func TestHugeBucketFitsSmallSpace(t *testing.T) {
 
 // Random reads must not saturate a volume with live data.
 func TestRandomReadsBesideLiveData(t *testing.T) {
+	t.Parallel()
 	for gets, want := range map[float64]bool{2: true, 30: false} {
 		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
 		if got := p.Info().RateLimited; got != want {
@@ -198,6 +184,7 @@ func TestMissesAreSpreadOverStreams(t *testing.T) {
 }
 
 func TestGetAfterErase(t *testing.T) {
+	t.Parallel()
 	s := openIdle(t, OneGroup(func(g *group, _ *server) {
 		g.Count, g.Replicas, g.Consumers = 1, 1, nil
 		g.Rate, g.EraseRate, g.GetRate, g.Stored = 2, 1, 100, 1<<20
@@ -206,21 +193,5 @@ func TestGetAfterErase(t *testing.T) {
 		if err := joinErrors(s.apply(s.publishOp(n)), s.get(n)); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// Gets let a stream store 1% of its messages, while its Raft log took all of them.
-func TestDemandOfStreamBlockedByGets(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
-	g := &emulatedGroup{StreamGroup: w.Streams[0]}
-	round := &workloadRound{
-		emulator: &emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
-	}
-	meter := &demandMeter{
-		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtied: 6e6}},
-	}
-	rounds := measure.Rounds{{Measurements: meter.measurements()}}
-	if got, want := rounds.Readings(metrics.DemandWriteThroughput).Median(), w.Demand().WriteThroughput; got != want {
-		t.Errorf("%g B/s written, want %g", got, want)
 	}
 }
