@@ -19,8 +19,6 @@ import (
 	"storebench/internal/escape"
 	"storebench/internal/input"
 	"storebench/internal/powercut"
-	"storebench/internal/powercut/report"
-	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/internal/worker"
 )
@@ -220,7 +218,7 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 			if err != nil {
 				return worker.CommandError(cmd.Context(), err)
 			}
-			v := report.Verification{Result: r, Dir: args[0]}
+			v := powercut.Verification{Result: r, Dir: args[0]}
 			return out.writeDiagnosis(cmd, v, v.Verdict())
 		},
 	}
@@ -268,7 +266,7 @@ type verifyInput struct {
 }
 
 // sendVerification runs in a worker and verifies the volume against the log.
-func sendVerification(ctx context.Context, t verifyInput, out worker.Out[*powerloss.Result]) error {
+func sendVerification(ctx context.Context, t verifyInput, out worker.Out[*powercut.Result]) error {
 	worker.ExitOnCancel(ctx)
 	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
 		return usagef("%s is not a directory: pass the DIR of storebench powercut write", t.Dir)

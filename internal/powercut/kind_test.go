@@ -8,8 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"storebench/internal/powerloss"
-
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -24,7 +22,7 @@ func writeRange(t *testing.T, w writer, from, to uint64) {
 }
 
 // verifyKind verifies a kind in dir against a log with the given number of acknowledged operations.
-func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (powerloss.Outcome, evidence) {
+func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (Outcome, evidence) {
 	t.Helper()
 	test := &Test{ID: "test", Durable: map[string]History{}, Written: map[string]History{}, Last: 9}
 	histories := test.Durable
@@ -32,13 +30,13 @@ func verifyKind(t *testing.T, k kind, dir string, acknowledged uint64) (powerlos
 		histories = test.Written
 	}
 	histories[k.name] = History{{1, 1}, {8, acknowledged}}
-	var c powerloss.TestResult
+	var c TestResult
 	var seen evidence
 	if err := k.verify(dir, test, &c, &seen); err != nil {
 		t.Fatal(err)
 	}
 	if k.isControl() {
-		return powerloss.Outcome{}, seen
+		return Outcome{}, seen
 	}
 	return c.Kinds[0], seen
 }
@@ -91,7 +89,7 @@ func TestKinds(t *testing.T) {
 				{"directory missing", filepath.Join(parent, "none"), all},
 			} {
 				got, _ := verifyKind(t, k, tt.dir, all)
-				want := powerloss.Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
+				want := Outcome{Kind: k.name, Title: k.title, Acknowledged: all, Checked: all, Missing: tt.missing, Error: got.Error}
 				if tt.missing > 0 {
 					want.First, want.Last = 1, 1
 				}
@@ -159,11 +157,11 @@ func TestUnsynced(t *testing.T) {
 		ID: "test", Last: 10, Durable: map[string]History{"stream-default": {{2, 40}}},
 		Written: map[string]History{"stream-default": {{1, 40}, {3, 60}, {9, 90}}},
 	}
-	var c powerloss.TestResult
+	var c TestResult
 	if err := kinds[i].verify(dir, test, &c, &evidence{}); err != nil {
 		t.Fatal(err)
 	}
-	want := &powerloss.Unsynced{Written: 50, Lost: 40, Seconds: 7}
+	want := &Unsynced{Written: 50, Lost: 40, Seconds: 7}
 	if diff := cmp.Diff(want, c.Kinds[0].Unsynced); diff != "" || c.Kinds[0].Lost() != 0 {
 		t.Errorf("outcome = %+v (-want +got):\n%s", c.Kinds[0], diff)
 	}
@@ -198,7 +196,7 @@ func TestRing(t *testing.T) {
 			if r.newest() != n-1 {
 				t.Errorf("after operation %d: newest() = %d", n-1, r.newest())
 			}
-			var o powerloss.Outcome
+			var o Outcome
 			o.Acknowledged = arrived
 			checkDurable(&o, r, k.oldestRetained(r, History{{1, arrived}}, nil), nil, 0)
 			if o.Lost() > 0 {

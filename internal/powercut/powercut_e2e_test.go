@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/faultfs"
-	"storebench/internal/powerloss"
 	"storebench/internal/testutil/volumetest"
 )
 
@@ -99,7 +98,7 @@ func (l *writerOutput) Write(p []byte) (int, error) {
 }
 
 // verify verifies the disk against log, or fails the test.
-func (d disk) verify(t *testing.T, log []byte) *powerloss.Result {
+func (d disk) verify(t *testing.T, log []byte) *Result {
 	t.Helper()
 	r, err := Verify(t.Context(), d.block.Path(), readLog(t, log))
 	if err != nil {
@@ -112,13 +111,13 @@ func (d disk) verify(t *testing.T, log []byte) *powerloss.Result {
 type diskCase struct {
 	name                    string
 	blockFaults, fileFaults string
-	want                    powerloss.Status
+	want                    Status
 }
 
 var disks = []diskCase{
-	{"healthy", "", "", powerloss.Intact},
-	{"drops flushes", "drop-flushes", "", powerloss.Lost},
-	{"no-op directory fsync", "", "fsyncdir nothing", powerloss.Lost},
+	{"healthy", "", "", Intact},
+	{"drops flushes", "drop-flushes", "", Lost},
+	{"no-op directory fsync", "", "fsyncdir nothing", Lost},
 }
 
 // maxCuts is the maximum number of power losses per disk.
@@ -146,8 +145,8 @@ func (kind diskCase) cutUntilLoss(t *testing.T, limit int) cutTally {
 			return tally
 		}
 		r := d.verify(t, log.Bytes())
-		tally.Lost = len(r.WithStatus(powerloss.Lost)) > 0
-		tally.Inconclusive = len(r.WithStatus(powerloss.Inconclusive))
+		tally.Lost = len(r.WithStatus(Lost)) > 0
+		tally.Inconclusive = len(r.WithStatus(Inconclusive))
 	}
 	return tally
 }
@@ -165,10 +164,10 @@ func TestPowerCut(t *testing.T) {
 		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
 			limit := maxCuts
-			if kind.want == powerloss.Intact {
+			if kind.want == Intact {
 				limit = 1
 			}
-			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == powerloss.Lost) || tally.Inconclusive > 0 {
+			if tally := kind.cutUntilLoss(t, limit); tally.Lost != (kind.want == Lost) || tally.Inconclusive > 0 {
 				t.Errorf("got %+v, want %s", tally, kind.want)
 			}
 		})

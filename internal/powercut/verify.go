@@ -11,13 +11,12 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 )
 
 // Verify checks the operations in log against the volume of dir. It writes only a temporary copy of
 // each stream.
-func Verify(ctx context.Context, dir string, log Log) (*powerloss.Result, error) {
+func Verify(ctx context.Context, dir string, log Log) (*Result, error) {
 	info, err := os.Stat(dir) // before anything here can change it
 	if err != nil {
 		return nil, err
@@ -27,7 +26,7 @@ func Verify(ctx context.Context, dir string, log Log) (*powerloss.Result, error)
 		return nil, err
 	}
 	v := verifier{dir: dir, inode: id.File, modTime: info.ModTime(), boot: volume.BootID(), now: time.Now()}
-	r := &powerloss.Result{Format: powerloss.FormatVersion, Verified: v.now.UTC(), InvalidLines: log.InvalidLines}
+	r := &Result{Format: FormatVersion, Verified: v.now.UTC(), InvalidLines: log.InvalidLines}
 	for _, t := range log.Tests {
 		cut, err := v.verify(ctx, t)
 		if err != nil {
@@ -49,8 +48,8 @@ type verifier struct {
 
 // verify checks one test. Data loss is reported in the result; an error means that the test could
 // not be checked.
-func (v verifier) verify(ctx context.Context, t *Test) (powerloss.TestResult, error) {
-	c := powerloss.TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
+func (v verifier) verify(ctx context.Context, t *Test) (TestResult, error) {
+	c := TestResult{Test: t.ID, Seconds: t.Last, End: t.End}
 	if t.Begin != nil {
 		c.Started = t.Begin.Started
 	}
@@ -84,7 +83,7 @@ func (v verifier) verify(ctx context.Context, t *Test) (powerloss.TestResult, er
 }
 
 // missingScratch classifies a test whose scratch directory does not exist.
-func (v verifier) missingScratch(c powerloss.TestResult, t *Test) powerloss.TestResult {
+func (v verifier) missingScratch(c TestResult, t *Test) TestResult {
 	switch {
 	case t.Begin == nil:
 		return markInconclusive(c, "the test directory is not in %s, and the start of the log is missing: specify the directory that was tested", v.dir)
@@ -100,7 +99,7 @@ func (v verifier) missingScratch(c powerloss.TestResult, t *Test) powerloss.Test
 }
 
 // verify adds the outcome of the kind to c, or for a control to seen.
-func (k kind) verify(dir string, t *Test, c *powerloss.TestResult, seen *evidence) error {
+func (k kind) verify(dir string, t *Test, c *TestResult, seen *evidence) error {
 	durable, written := t.Durable[k.name], t.Written[k.name]
 	if len(durable) == 0 && len(written) == 0 {
 		return nil
@@ -117,7 +116,7 @@ func (k kind) verify(dir string, t *Test, c *powerloss.TestResult, seen *evidenc
 		seen.addControl(k.name, r.check(written.newest().N) == opIntact, t)
 		return nil
 	}
-	o := powerloss.Outcome{Kind: k.name, Title: k.title, Acknowledged: durable.newest().N}
+	o := Outcome{Kind: k.name, Title: k.title, Acknowledged: durable.newest().N}
 	if err != nil {
 		o.Error = err.Error()
 	}
@@ -140,7 +139,7 @@ func isLocalError(err error) bool {
 }
 
 // checkDurable counts the acknowledged operations, starting at from, that are not intact.
-func checkDurable(o *powerloss.Outcome, r reader, from uint64, durable History, end float64) {
+func checkDurable(o *Outcome, r reader, from uint64, durable History, end float64) {
 	var first, last uint64
 	for n := from; n <= o.Acknowledged; n++ {
 		o.Checked++
@@ -167,11 +166,11 @@ func checkDurable(o *powerloss.Outcome, r reader, from uint64, durable History, 
 }
 
 // checkUnsynced counts the operations after the last sync, which may be lost legitimately.
-func checkUnsynced(o *powerloss.Outcome, r reader, from uint64, written History, end float64) {
+func checkUnsynced(o *Outcome, r reader, from uint64, written History, end float64) {
 	if len(written) == 0 {
 		return
 	}
-	o.Unsynced = &powerloss.Unsynced{}
+	o.Unsynced = &Unsynced{}
 	for n := from; n <= written.newest().N; n++ {
 		o.Unsynced.Written++
 		if r.check(n) == opIntact {
@@ -211,7 +210,7 @@ type controlState string
 const (
 	controlUnknown  controlState = ""
 	controlLost     controlState = "lost"
-	controlRetained controlState = powerloss.CacheRetained
+	controlRetained controlState = CacheRetained
 )
 
 // addControl records whether the last write of the named control survived.
@@ -235,7 +234,7 @@ func (e *evidence) addControl(name string, retained bool, t *Test) {
 }
 
 // evaluate sets the status from the lost operations and the evidence of a power loss.
-func evaluate(c powerloss.TestResult, seen evidence, t *Test) powerloss.TestResult {
+func evaluate(c TestResult, seen evidence, t *Test) TestResult {
 	c.Cache = string(seen.device)
 	var lost, checked uint64
 	for _, o := range c.Kinds {
@@ -257,18 +256,18 @@ func evaluate(c powerloss.TestResult, seen evidence, t *Test) powerloss.TestResu
 	case checked == 0:
 		return markInconclusive(c, "the log ends so long before the power loss that all logged operations were overwritten")
 	}
-	c.Status = powerloss.Intact
+	c.Status = Intact
 	return c
 }
 
 // markInconclusive returns c with the status Inconclusive and a formatted reason.
-func markInconclusive(c powerloss.TestResult, format string, args ...any) powerloss.TestResult {
-	c.Status, c.Reason = powerloss.Inconclusive, fmt.Sprintf(format, args...)
+func markInconclusive(c TestResult, format string, args ...any) TestResult {
+	c.Status, c.Reason = Inconclusive, fmt.Sprintf(format, args...)
 	return c
 }
 
 // markLost returns c with the status Lost and a formatted reason.
-func markLost(c powerloss.TestResult, format string, args ...any) powerloss.TestResult {
-	c.Status, c.Reason = powerloss.Lost, fmt.Sprintf(format, args...)
+func markLost(c TestResult, format string, args ...any) TestResult {
+	c.Status, c.Reason = Lost, fmt.Sprintf(format, args...)
 	return c
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 )
 
@@ -66,38 +65,38 @@ func TestVerify(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		change func(t *testing.T, v *verifier, test *Test)
-		want   powerloss.Status
+		want   Status
 		reason string
 	}{
-		{"power loss", func(*testing.T, *verifier, *Test) {}, powerloss.Intact, ""},
-		{"operation missing", func(_ *testing.T, _ *verifier, test *Test) { test.Durable["append"] = History{{5, 11}} }, powerloss.Lost, ""},
-		{"all files of a kind missing", func(t *testing.T, v *verifier, test *Test) { remove(t, filepath.Join(scratch(*v, test), "append")) }, powerloss.Lost, ""},
+		{"power loss", func(*testing.T, *verifier, *Test) {}, Intact, ""},
+		{"operation missing", func(_ *testing.T, _ *verifier, test *Test) { test.Durable["append"] = History{{5, 11}} }, Lost, ""},
+		{"all files of a kind missing", func(t *testing.T, v *verifier, test *Test) { remove(t, filepath.Join(scratch(*v, test), "append")) }, Lost, ""},
 		{"marker missing", func(t *testing.T, v *verifier, test *Test) {
 			remove(t, filepath.Join(scratch(*v, test), volume.MarkerName))
-		}, powerloss.Lost, "marker"},
-		{"test directory missing", func(t *testing.T, v *verifier, test *Test) { remove(t, scratch(*v, test)) }, powerloss.Lost, "the test directory is missing"},
+		}, Lost, "marker"},
+		{"test directory missing", func(t *testing.T, v *verifier, test *Test) { remove(t, scratch(*v, test)) }, Lost, "the test directory is missing"},
 		{"test directory deleted", func(t *testing.T, v *verifier, test *Test) {
 			remove(t, scratch(*v, test))
 			v.modTime = v.modTime.Add(time.Minute)
-		}, powerloss.Inconclusive, "may have been deleted"},
+		}, Inconclusive, "may have been deleted"},
 		{"test directory deleted and clock set back", func(t *testing.T, v *verifier, test *Test) {
 			remove(t, scratch(*v, test))
 			v.modTime, v.now = time.Unix(1e6, 0), time.Unix(1e6, 1)
-		}, powerloss.Inconclusive, "set the clock"},
-		{"wrong directory", func(t *testing.T, v *verifier, _ *Test) { v.dir, v.inode = t.TempDir(), 1 }, powerloss.Inconclusive, "ran in /data, not in"},
-		{"wrong directory and no log header", func(t *testing.T, v *verifier, test *Test) { v.dir, test.Begin = t.TempDir(), nil }, powerloss.Inconclusive, "specify the directory"},
-		{"no log header", func(_ *testing.T, _ *verifier, test *Test) { test.Begin = nil }, powerloss.Intact, ""},
-		{"empty log", func(_ *testing.T, _ *verifier, test *Test) { test.Durable = nil }, powerloss.Inconclusive, "no acknowledged operation"},
-		{"no restart", func(_ *testing.T, v *verifier, test *Test) { v.boot = volume.BootID(); notCut(test) }, powerloss.Inconclusive, "not restarted"},
+		}, Inconclusive, "set the clock"},
+		{"wrong directory", func(t *testing.T, v *verifier, _ *Test) { v.dir, v.inode = t.TempDir(), 1 }, Inconclusive, "ran in /data, not in"},
+		{"wrong directory and no log header", func(t *testing.T, v *verifier, test *Test) { v.dir, test.Begin = t.TempDir(), nil }, Inconclusive, "specify the directory"},
+		{"no log header", func(_ *testing.T, _ *verifier, test *Test) { test.Begin = nil }, Intact, ""},
+		{"empty log", func(_ *testing.T, _ *verifier, test *Test) { test.Durable = nil }, Inconclusive, "no acknowledged operation"},
+		{"no restart", func(_ *testing.T, v *verifier, test *Test) { v.boot = volume.BootID(); notCut(test) }, Inconclusive, "not restarted"},
 		{"no restart, and files were removed", func(t *testing.T, v *verifier, test *Test) {
 			v.boot = volume.BootID()
 			notCut(test)
 			remove(t, filepath.Join(scratch(*v, test), "append"))
-		}, powerloss.Inconclusive, "by another process"},
-		{"only the volume lost power", func(_ *testing.T, v *verifier, _ *Test) { v.boot = volume.BootID() }, powerloss.Intact, ""},
-		{"shut down", func(_ *testing.T, _ *verifier, test *Test) { notCut(test) }, powerloss.Inconclusive, "shut down"},
-		{"writer exited early", func(_ *testing.T, _ *verifier, test *Test) { notCut(test); test.End = "Ctrl-C" }, powerloss.Inconclusive, "exited before the power loss (Ctrl-C)"},
-		{"clock set back", func(_ *testing.T, v *verifier, _ *Test) { v.now = time.Unix(1e6, 0) }, powerloss.Intact, ""},
+		}, Inconclusive, "by another process"},
+		{"only the volume lost power", func(_ *testing.T, v *verifier, _ *Test) { v.boot = volume.BootID() }, Intact, ""},
+		{"shut down", func(_ *testing.T, _ *verifier, test *Test) { notCut(test) }, Inconclusive, "shut down"},
+		{"writer exited early", func(_ *testing.T, _ *verifier, test *Test) { notCut(test); test.End = "Ctrl-C" }, Inconclusive, "exited before the power loss (Ctrl-C)"},
+		{"clock set back", func(_ *testing.T, v *verifier, _ *Test) { v.now = time.Unix(1e6, 0) }, Intact, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v, test := newVerifyFixture(t)
@@ -116,7 +115,7 @@ func TestVerify(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := v.verify(t.Context(), test)
-		if err = errors.Join(err, held.Release()); err != nil || c.Status != powerloss.Inconclusive || !strings.Contains(c.Reason, "still running") {
+		if err = errors.Join(err, held.Release()); err != nil || c.Status != Inconclusive || !strings.Contains(c.Reason, "still running") {
 			t.Errorf("verify() = %s, %q, %v; want inconclusive, still running", c.Status, c.Reason, err)
 		}
 	})
@@ -140,15 +139,15 @@ func TestDeviceCache(t *testing.T) {
 
 func TestConfidence(t *testing.T) {
 	// 1 - 0.05^(1/10)
-	if got := powerloss.MaxLossProbability(10); got < 0.258 || got > 0.259 {
+	if got := MaxLossProbability(10); got < 0.258 || got > 0.259 {
 		t.Errorf("MaxLossProbability(10) = %v, want 0.259", got)
 	}
 	for share, want := range map[float64]int{0.01: 299, 0.5: 5} {
-		if got := powerloss.TestsToDetect(share); got != want {
+		if got := TestsToDetect(share); got != want {
 			t.Errorf("TestsToDetect(%v) = %d, want %d", share, got, want)
 		}
 	}
-	if got := powerloss.MaxLossProbability(powerloss.TestsToDetect(0.01)); got > 0.01 {
+	if got := MaxLossProbability(TestsToDetect(0.01)); got > 0.01 {
 		t.Errorf("MaxLossProbability(TestsToDetect(0.01)) = %v, want at most 0.01", got)
 	}
 }

@@ -19,7 +19,6 @@ import (
 
 	"storebench/internal/faultfs"
 	"storebench/internal/powercut"
-	"storebench/internal/powerloss"
 )
 
 // powercutCase cuts the power of a real kernel in QEMU, which then has to recover its file
@@ -27,12 +26,12 @@ import (
 type powercutCase struct {
 	name  string
 	cache string // QEMU's cache mode
-	want  powerloss.Status
+	want  powercut.Status
 }
 
 var powercutCases = []powercutCase{
-	{name: "write-through cache", cache: "writethrough", want: powerloss.Intact},
-	{name: "QEMU ignores flushes", cache: "unsafe", want: powerloss.Lost},
+	{name: "write-through cache", cache: "writethrough", want: powercut.Intact},
+	{name: "QEMU ignores flushes", cache: "unsafe", want: powercut.Lost},
 }
 
 func newPowercutCmd(r *runner) *cobra.Command {
@@ -154,14 +153,14 @@ func (m machine) write(ctx context.Context) ([]byte, error) {
 }
 
 // verify boots the machine again and returns what it finds of the operations in log.
-func (m machine) verify(ctx context.Context, log []byte) (powerloss.TestResult, error) {
-	var result powerloss.Result
+func (m machine) verify(ctx context.Context, log []byte) (powercut.TestResult, error) {
+	var result powercut.Result
 	_, err := m.boot(ctx, "verify", log, func(line []byte) bool {
 		start := bytes.Index(line, []byte(`{"powercut":`))
 		return start >= 0 && json.Unmarshal(line[start:], &result) == nil && len(result.Tests) > 0
 	})
 	if err != nil {
-		return powerloss.TestResult{}, err
+		return powercut.TestResult{}, err
 	}
 	return result.Tests[0], nil
 }

@@ -1,5 +1,4 @@
-// Package report renders the result of power loss tests and derives their verdict.
-package report
+package powercut
 
 import (
 	"fmt"
@@ -9,7 +8,6 @@ import (
 
 	"storebench/internal/escape"
 	"storebench/internal/page"
-	"storebench/internal/powerloss"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
 	"storebench/results"
@@ -17,7 +15,7 @@ import (
 
 // Verification is the result of the power loss tests on the volume of Dir.
 type Verification struct {
-	*powerloss.Result
+	*Result
 	Dir string
 }
 
@@ -25,9 +23,9 @@ type Verification struct {
 // Pass.
 func (v Verification) Verdict() results.Status {
 	switch {
-	case len(v.WithStatus(powerloss.Lost)) > 0:
+	case len(v.WithStatus(Lost)) > 0:
 		return results.Fail
-	case len(v.WithStatus(powerloss.Intact)) == 0:
+	case len(v.WithStatus(Intact)) == 0:
 		return results.Inconclusive
 	}
 	return results.Pass
@@ -60,7 +58,7 @@ func (v Verification) Page() page.Page {
 
 // summary states the verdict and the limits of its evidence.
 func (v Verification) summary() (lines page.Lines) {
-	lost, passed := len(v.WithStatus(powerloss.Lost)), len(v.WithStatus(powerloss.Intact))
+	lost, passed := len(v.WithStatus(Lost)), len(v.WithStatus(Intact))
 	switch v.Verdict() {
 	case results.Fail:
 		lines.Add("FAIL", fmt.Sprintf("acknowledged data was lost in %d of %s", lost, units.Plural(lost+passed, "power loss test")))
@@ -72,11 +70,11 @@ func (v Verification) summary() (lines page.Lines) {
 		lines.Add("PASS", "no acknowledged data was lost in "+units.Plural(passed, "power loss test"))
 		lines.Add("note", fmt.Sprintf("This is evidence, not proof: the probability of data loss per power loss is below %.0f%% (95%% confidence). "+
 			"Detecting a disk that drops 1%% of flushes takes %d tests. A battery can mask a volatile cache, "+
-			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*powerloss.MaxLossProbability(passed), powerloss.TestsToDetect(0.01)))
+			"a reset is not a power loss, and killing a virtual machine tests at most its host's cache.", 100*MaxLossProbability(passed), TestsToDetect(0.01)))
 	default:
 		lines.Add("INCONCLUSIVE", "no power loss test was conclusive")
 	}
-	cacheRetained := len(slices.DeleteFunc(v.WithStatus(powerloss.Intact), func(c powerloss.TestResult) bool { return c.Cache != powerloss.CacheRetained }))
+	cacheRetained := len(slices.DeleteFunc(v.WithStatus(Intact), func(c TestResult) bool { return c.Cache != CacheRetained }))
 	if cacheRetained > 0 {
 		lines.Add("cache", fmt.Sprintf("The device cache was not tested in %s, because unflushed writes also survived. The device kept power "+
 			"(a reset or a killed virtual machine), has a battery, or had already written them back.", units.Plural(cacheRetained, "test")))
@@ -85,7 +83,7 @@ func (v Verification) summary() (lines page.Lines) {
 }
 
 // formatStart formats the start time of a test in UTC.
-func formatStart(c powerloss.TestResult) string { return page.Time(c.Started.UTC()) }
+func formatStart(c TestResult) string { return page.Time(c.Started.UTC()) }
 
 func formatCount(n uint64) string { return units.Comma(int64(n)) }
 
@@ -93,12 +91,12 @@ func formatSeconds(s float64) string { return units.FormatFixed(s, units.Seconds
 
 // operationsPart sums the outcomes of all tests by kind.
 func (v Verification) operationsPart() page.Part {
-	var totals []powerloss.Outcome
+	var totals []Outcome
 	for _, c := range v.Tests {
 		for _, o := range c.Kinds {
-			i := slices.IndexFunc(totals, func(total powerloss.Outcome) bool { return total.Kind == o.Kind })
+			i := slices.IndexFunc(totals, func(total Outcome) bool { return total.Kind == o.Kind })
 			if i < 0 {
-				i, totals = len(totals), append(totals, powerloss.Outcome{Kind: o.Kind, Title: o.Title})
+				i, totals = len(totals), append(totals, Outcome{Kind: o.Kind, Title: o.Title})
 			}
 			totals[i].Checked += o.Checked
 			totals[i].Missing += o.Missing
@@ -117,7 +115,7 @@ func (v Verification) operationsPart() page.Part {
 
 // lossParts lists when the lost operations were acknowledged.
 func (v Verification) lossParts() (parts []page.Part) {
-	for _, c := range v.WithStatus(powerloss.Lost) {
+	for _, c := range v.WithStatus(Lost) {
 		p := page.Part{Title: "Data lost in the test started " + formatStart(c)}
 		for _, o := range c.Kinds {
 			if o.Lost() > 0 {
@@ -151,7 +149,7 @@ func (v Verification) unsyncedNote() string {
 // onlyServerDataLost reports whether all lost data was written by nats-server's code.
 func (v Verification) onlyServerDataLost() bool {
 	lost := false
-	for _, c := range v.WithStatus(powerloss.Lost) {
+	for _, c := range v.WithStatus(Lost) {
 		for _, o := range c.Kinds {
 			server := strings.HasPrefix(o.Kind, "stream-") || o.Kind == "term-vote"
 			if o.Lost() > 0 && !server {

@@ -1,5 +1,4 @@
-// Package powerloss defines the result of power loss tests.
-package powerloss
+package powercut
 
 import (
 	"math"
