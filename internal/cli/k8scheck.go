@@ -17,7 +17,6 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/escape"
 	"storebench/internal/k8s"
-	"storebench/internal/k8s/kubectl"
 	"storebench/internal/page"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
@@ -104,7 +103,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 	switch {
 	case ctx.Err() != nil:
 		return codeError(exitInterrupted)
-	case errors.Is(err, kubectl.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
+	case errors.Is(err, k8s.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
 		// The edit role cannot list classes. A claim's events then show whether its class exists.
 	case err != nil:
 		return err
@@ -209,8 +208,8 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 }
 
 // kubectl returns a client with the user's connection flags.
-func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
-	var k kubectl.Kubectl
+func (f *k8sCheckFlags) kubectl() k8s.Kubectl {
+	var k k8s.Kubectl
 	flags := [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.Namespace}}
 	for _, flag := range flags {
 		if flag[1] != "" {
@@ -221,7 +220,7 @@ func (f *k8sCheckFlags) kubectl() kubectl.Kubectl {
 }
 
 // selectClasses expands "all", and rejects classes that the cluster does not have.
-func selectClasses(requested []string, available []kubectl.Class) ([]string, error) {
+func selectClasses(requested []string, available []k8s.StorageClass) ([]string, error) {
 	var names []string
 	for _, class := range available {
 		names = append(names, class.Metadata.Name)
@@ -248,7 +247,7 @@ func selectClasses(requested []string, available []kubectl.Class) ([]string, err
 
 // classList is the output of k8s check without --storage-class.
 type classList struct {
-	Classes []kubectl.Class `json:"storage_classes"`
+	Classes []k8s.StorageClass `json:"storage_classes"`
 
 	flags []string // kubectl flags that select the cluster
 }

@@ -13,16 +13,15 @@ import (
 	"sync"
 	"time"
 
-	"storebench/internal/k8s/kubectl"
 	"storebench/internal/k8s/manifest"
 	"storebench/results"
 	"storebench/results/compare"
 )
 
-// Cluster creates, polls and deletes Kubernetes jobs. See kubectl.Kubectl for the methods.
+// Cluster creates, polls and deletes Kubernetes jobs. See Kubectl for the methods.
 type Cluster interface {
 	Create(ctx context.Context, job manifest.Job) error
-	Status(ctx context.Context, job manifest.Job) (kubectl.Status, error)
+	Status(ctx context.Context, job manifest.Job) (JobStatus, error)
 	Log(ctx context.Context, pod string) ([]byte, error)
 	Delete(ctx context.Context, job manifest.Job) error
 	Command(args ...string) string
@@ -32,7 +31,7 @@ type Cluster interface {
 type Check struct {
 	Cluster Cluster
 	Jobs    []manifest.Job
-	Classes []kubectl.Class // of the cluster; empty if the user may not list them
+	Classes []StorageClass // of the cluster; empty if the user may not list them
 	Tool    results.Tool
 	// Parallel is the maximum number of jobs in the cluster, at least 1.
 	Parallel int
@@ -53,10 +52,10 @@ type Check struct {
 // jobState tracks one job and the volume that it checks. While the job runs, only its goroutine uses these fields.
 type jobState struct {
 	job                manifest.Job
-	status             kubectl.Status
+	status             JobStatus
 	lastProgress       string
 	run                *compare.Source // nil until it is fetched
-	failure            kubectl.Problem // why the run is missing
+	failure            Problem         // why the run is missing
 	saveErr, deleteErr error
 }
 
@@ -83,7 +82,7 @@ func (c *Check) Run(ctx context.Context) {
 	}
 }
 
-var problemInterrupted = kubectl.Problem{Message: "interrupted"}
+var problemInterrupted = Problem{Message: "interrupted"}
 
 // runQueue runs at most limit jobs at a time, in order. Jobs that name the same node never overlap,
 // because they would share its CPUs and its storage bandwidth.
@@ -128,7 +127,7 @@ func (c *Check) CleanupErr() (err error) {
 // create, which may have reached the API server.
 func (c *Check) runJob(ctx context.Context, v *jobState) {
 	if err := c.Cluster.Create(ctx, v.job); err != nil {
-		v.failure = kubectl.Problem{Message: "cannot create the job: " + c.ErrorText(err), OutOfResources: strings.Contains(err.Error(), "exceeded quota")}
+		v.failure = Problem{Message: "cannot create the job: " + c.ErrorText(err), OutOfResources: strings.Contains(err.Error(), "exceeded quota")}
 	} else {
 		v.failure = c.await(ctx, v)
 	}
@@ -152,7 +151,7 @@ func (c *Check) runJob(ctx context.Context, v *jobState) {
 
 // await polls a job until it has ended or timed out, and fetches its run. It returns why the run is
 // missing, or the zero Problem.
-func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
+func (c *Check) await(ctx context.Context, v *jobState) Problem {
 	created, lastResponse := time.Now(), time.Now()
 	deadline := time.Duration(*v.job.Object.Spec.ActiveDeadlineSeconds) * time.Second
 	for fetches := 0; ; {
@@ -162,32 +161,32 @@ func (c *Check) await(ctx context.Context, v *jobState) kubectl.Problem {
 		}
 		switch s := v.status; {
 		case err != nil && time.Since(lastResponse) > apiTimeout:
-			return kubectl.Problem{Message: "the cluster stopped responding: " + c.ErrorText(err)}
+			return Problem{Message: "the cluster stopped responding: " + c.ErrorText(err)}
 		case err != nil:
-		case s.State == kubectl.Ended:
+		case s.State == Ended:
 			fetches++
 			if problem, retry := c.fetchRun(ctx, v); !retry || fetches == maxFetches {
 				return problem
 			}
-		case s.State == kubectl.Pending && s.Problem.Permanent:
+		case s.State == Pending && s.Problem.Permanent:
 			return s.Problem
-		case s.State == kubectl.Pending && time.Since(created) > c.StartTimeout:
+		case s.State == Pending && time.Since(created) > c.StartTimeout:
 			message := fmt.Sprintf("the pod did not start within %v", c.StartTimeout)
 			if s.Problem.Message != "" {
 				message += ": " + s.Problem.Message
 			}
 			s.Problem.Message = message
 			return s.Problem
-		case s.State == kubectl.Pending && s.Problem.Fix != "":
+		case s.State == Pending && s.Problem.Fix != "":
 			c.progress(v, "pending: "+s.Problem.Message)
-		case s.State == kubectl.Pending:
+		case s.State == Pending:
 			c.progress(v, "pending")
 		case time.Since(created) > deadline+deadlineGrace:
-			return kubectl.Problem{Message: fmt.Sprintf("the pod did not finish within %v", deadline), Fix: "check whether the volume hangs or node " + s.Node + " is down"}
+			return Problem{Message: fmt.Sprintf("the pod did not finish within %v", deadline), Fix: "check whether the volume hangs or node " + s.Node + " is down"}
 		default:
 			c.progress(v, "running on "+s.Node)
 		}
-		if kubectl.WaitPollInterval(ctx) != nil {
+		if waitPollInterval(ctx) != nil {
 			return problemInterrupted
 		}
 	}
@@ -217,7 +216,7 @@ func (c *Check) progress(v *jobState, state string) {
 
 // fetchRun extracts and saves the run in the log of a finished pod. retry is set if the log could
 // not be read.
-func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem kubectl.Problem, retry bool) {
+func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem Problem, retry bool) {
 	if v.status.Pod == "" {
 		return v.status.Problem, false
 	}
@@ -233,7 +232,7 @@ func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem kubectl.Prob
 	if v.status.ExitCode == exitInterrupted { // the run is partial
 		return v.status.Problem, false
 	}
-	return kubectl.Problem{}, false
+	return Problem{}, false
 }
 
 var (
@@ -265,7 +264,7 @@ const (
 )
 
 // explainMissingRun returns why a finished pod left no run. err is the error of lastRun.
-func (c *Check) explainMissingRun(s kubectl.Status, err error) kubectl.Problem {
+func (c *Check) explainMissingRun(s JobStatus, err error) Problem {
 	message := summarizeTermination(s.Message)
 	verdictExit := s.ExitCode == exitPass || s.ExitCode == exitFail || s.ExitCode == exitInconclusive
 	hadVerdict := verdictExit && message != ""
@@ -273,18 +272,18 @@ func (c *Check) explainMissingRun(s kubectl.Status, err error) kubectl.Problem {
 	case s.Problem.Message != "":
 		return s.Problem
 	case hadVerdict && (errors.Is(err, errNoRun) || errors.Is(err, results.ErrTruncated)):
-		return kubectl.Problem{Message: "the pod's log was truncated (termination message: " + message + ")",
+		return Problem{Message: "the pod's log was truncated (termination message: " + message + ")",
 			Fix: "check this class again; if it recurs, raise the kubelet's containerLogMaxSize"}
 	case message == "":
-		return kubectl.Problem{Message: c.ErrorText(err)}
+		return Problem{Message: c.ErrorText(err)}
 	case !errors.Is(err, errNoRun):
-		return kubectl.Problem{Message: c.ErrorText(err) + " (termination message: " + message + ")"}
+		return Problem{Message: c.ErrorText(err) + " (termination message: " + message + ")"}
 	case strings.Contains(message, "permission denied"):
-		return kubectl.Problem{Message: message, Fix: "this class may ignore fsGroup: set spec.securityContext.runAsUser to the volume's owner with --overrides"}
+		return Problem{Message: message, Fix: "this class may ignore fsGroup: set spec.securityContext.runAsUser to the volume's owner with --overrides"}
 	case s.ExitCode == exitUsage:
-		return kubectl.Problem{Message: message, Fix: "if the image has a different version of storebench, use " + c.Tool.Version}
+		return Problem{Message: message, Fix: "if the image has a different version of storebench, use " + c.Tool.Version}
 	}
-	return kubectl.Problem{Message: message}
+	return Problem{Message: message}
 }
 
 // summarizeTermination returns the last error in a termination message, or else its first line,

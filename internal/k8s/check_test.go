@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/k8s/kubectl"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
@@ -22,7 +21,7 @@ import (
 // fakeCluster runs each job for runTime. The name of a job's class selects its outcome.
 type fakeCluster struct {
 	t *testing.T
-	kubectl.Kubectl
+	Kubectl
 
 	mu      sync.Mutex
 	jobs    map[string]fakeJob
@@ -53,25 +52,25 @@ func (c *fakeCluster) Create(_ context.Context, job manifest.Job) error {
 	return nil
 }
 
-func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (kubectl.Status, error) {
+func (c *fakeCluster) Status(ctx context.Context, job manifest.Job) (JobStatus, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, j := kubectl.Status{Pod: job.Object.Name, Volume: "pv-" + job.Class}, c.jobs[job.Object.Name]
+	s, j := JobStatus{Pod: job.Object.Name, Volume: "pv-" + job.Class}, c.jobs[job.Object.Name]
 	switch {
 	case job.Class == "unreachable":
 		return s, errors.New("connection refused")
 	case job.Class == "pending":
 		s.Problem.Message = "untolerated taint"
 	case job.Class == "evicted":
-		s.State = kubectl.Ended
+		s.State = Ended
 		s.ExitCode = 130
 		s.Problem.Message = "the pod was evicted"
 	case j.overQuota:
-		s.Problem = kubectl.Problem{Message: "exceeded quota", Permanent: true, OutOfResources: true}
+		s.Problem = Problem{Message: "exceeded quota", Permanent: true, OutOfResources: true}
 	case job.Class == "hangs", time.Since(j.created) < runTime:
-		s.State = kubectl.Running
+		s.State = Running
 	default:
-		s.State = kubectl.Ended
+		s.State = Ended
 	}
 	return s, ctx.Err()
 }
@@ -156,7 +155,7 @@ func runCheck(ctx context.Context, t *testing.T, o manifest.Options, parallel in
 	cluster := &fakeCluster{t: t, jobs: map[string]fakeJob{}}
 	check := &Check{
 		Cluster: cluster, Jobs: jobs, Parallel: parallel, StartTimeout: time.Minute,
-		Classes:  []kubectl.Class{{Metadata: kubectl.Metadata{Name: "retained"}, ReclaimPolicy: "Retain"}},
+		Classes:  []StorageClass{{Metadata: Metadata{Name: "retained"}, ReclaimPolicy: "Retain"}},
 		Tool:     results.Tool{Version: "1.0"},
 		Save:     func(_ context.Context, _ string, run *results.Run) (string, error) { return run.ID, nil },
 		Progress: func(string) {}, ErrorText: error.Error,

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"storebench/internal/escape"
-	"storebench/internal/k8s/kubectl"
 	"storebench/results/compare"
 )
 
@@ -62,7 +61,7 @@ func trimBuildMetadata(version string) string {
 // reclaim policy is unknown, the command looks for the volume.
 func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 	for _, v := range c.volumes {
-		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.job.Class })
+		i := slices.IndexFunc(c.Classes, func(class StorageClass) bool { return class.Metadata.Name == v.job.Class })
 		switch pv := v.status.Volume; {
 		case pv == "":
 		case i < 0:

@@ -1,4 +1,4 @@
-package kubectl
+package k8s
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"storebench/internal/k8s/manifest"
 )
 
-// Status is the combined status of a job, its pod and its claim.
-type Status struct {
-	State    State
+// JobStatus is the combined status of a job, its pod and its claim.
+type JobStatus struct {
+	State    JobPhase
 	Pod      string
 	Node     string
 	Volume   string  // the PersistentVolume of the claim
@@ -23,12 +23,12 @@ type Status struct {
 	ExitCode int     // the exit code of the check
 }
 
-// State is the phase of a job.
-type State int
+// JobPhase is the phase of a job.
+type JobPhase int
 
-// Job states.
+// The values of JobPhase.
 const (
-	Pending State = iota
+	Pending JobPhase = iota
 	Running
 	Ended
 )
@@ -95,16 +95,16 @@ func (k Kubectl) objects(ctx context.Context, job manifest.Job) (list objectList
 }
 
 // Status returns the status of a job. A job that no longer exists has ended with a problem.
-func (k Kubectl) Status(ctx context.Context, job manifest.Job) (Status, error) {
+func (k Kubectl) Status(ctx context.Context, job manifest.Job) (JobStatus, error) {
 	list, err := k.objects(ctx, job)
 	if err != nil {
-		return Status{}, err
+		return JobStatus{}, err
 	}
 	object, pod, claim := list.find("Job"), list.find("Pod"), list.find("PersistentVolumeClaim")
 	if object == nil {
-		return Status{State: Ended, Problem: Problem{Message: "the job was deleted"}}, nil
+		return JobStatus{State: Ended, Problem: Problem{Message: "the job was deleted"}}, nil
 	}
-	var s Status
+	var s JobStatus
 	if pod != nil {
 		s = podStatus(pod)
 	}
@@ -148,8 +148,8 @@ func deletionProblem(failure condition) Problem {
 
 // podStatus returns the status of the container that runs storebench. It ignores other
 // containers, because an injected sidecar may never exit.
-func podStatus(pod *object) Status {
-	s := Status{Pod: pod.Metadata.Name, Node: pod.Spec.NodeName}
+func podStatus(pod *object) JobStatus {
+	s := JobStatus{Pod: pod.Metadata.Name, Node: pod.Spec.NodeName}
 	for _, c := range pod.Status.ContainerStatuses {
 		ended := c.State.Terminated
 		if c.Name != manifest.Container || c.State.Running == nil && ended == nil {
@@ -252,7 +252,7 @@ func (k Kubectl) deleteAndWait(ctx context.Context, job manifest.Job) error {
 				return err
 			}
 		}
-		if err := WaitPollInterval(ctx); err != nil {
+		if err := waitPollInterval(ctx); err != nil {
 			return fmt.Errorf("not deleted after %v", deleteTimeout)
 		}
 	}
@@ -267,8 +267,8 @@ func (k Kubectl) deleteOnce(ctx context.Context, job manifest.Job) (bool, error)
 	return err == nil && len(list.Items) == 0, err
 }
 
-// WaitPollInterval sleeps for one polling interval. It returns ctx.Err() if ctx is done first.
-func WaitPollInterval(ctx context.Context) error {
+// waitPollInterval sleeps for one polling interval. It returns ctx.Err() if ctx is done first.
+func waitPollInterval(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

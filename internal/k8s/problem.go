@@ -1,4 +1,4 @@
-package kubectl
+package k8s
 
 import (
 	"context"

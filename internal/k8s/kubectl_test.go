@@ -1,4 +1,4 @@
-package kubectl
+package k8s
 
 import (
 	"errors"
@@ -36,7 +36,7 @@ func testJob(t *testing.T) manifest.Job {
 	return jobs[0]
 }
 
-func list(items ...string) string { return `{"items": [` + strings.Join(items, ",") + `]}` }
+func objectListJSON(items ...string) string { return `{"items": [` + strings.Join(items, ",") + `]}` }
 
 func TestStatus(t *testing.T) {
 	const (
@@ -54,34 +54,34 @@ func TestStatus(t *testing.T) {
 		return fmt.Sprintf(`{"kind": "Job", "status": {"conditions": [{"type": %q, "status": "True", "reason": %q, "message": %[2]q}]}}`, condition, reason)
 	}
 	const deletedPod = `{"kind": "Pod", "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "status": {"phase": "Failed"}}`
-	deleted := Status{State: Ended, Problem: Problem{Message: "the pod was deleted or evicted", Fix: "check this class again"}}
+	deleted := JobStatus{State: Ended, Problem: Problem{Message: "the pod was deleted or evicted", Fix: "check this class again"}}
 	tests := []struct {
 		name    string
 		objects []string
-		want    Status
+		want    JobStatus
 	}{
-		{"deleted", nil, Status{State: Ended, Problem: Problem{Message: "the job was deleted"}}},
-		{"no pod", []string{job}, Status{Problem: Problem{Message: "Latest: the job"}}},
-		{"unbound claim", []string{job, pod(`"phase": "Pending"`), unbound}, Status{Pod: "p", Node: "n", Problem: Problem{Message: "Latest: the claim"}}},
-		{"only a sidecar runs", []string{job, container("Pending", `"waiting": {}`), bound}, Status{Pod: "p", Node: "n", Volume: "pv-1", Problem: Problem{Message: "Latest: the pod"}}},
-		{"running", []string{job, container("Running", `"running": {}`), bound}, Status{State: Running, Pod: "p", Node: "n", Volume: "pv-1"}},
+		{"deleted", nil, JobStatus{State: Ended, Problem: Problem{Message: "the job was deleted"}}},
+		{"no pod", []string{job}, JobStatus{Problem: Problem{Message: "Latest: the job"}}},
+		{"unbound claim", []string{job, pod(`"phase": "Pending"`), unbound}, JobStatus{Pod: "p", Node: "n", Problem: Problem{Message: "Latest: the claim"}}},
+		{"only a sidecar runs", []string{job, container("Pending", `"waiting": {}`), bound}, JobStatus{Pod: "p", Node: "n", Volume: "pv-1", Problem: Problem{Message: "Latest: the pod"}}},
+		{"running", []string{job, container("Running", `"running": {}`), bound}, JobStatus{State: Running, Pod: "p", Node: "n", Volume: "pv-1"}},
 		{"a sidecar outlives the check", []string{job, container("Running", `"terminated": {"exitCode": 3, "message": "FAIL\n"}`)},
-			Status{State: Ended, Pod: "p", Node: "n", Message: "FAIL", ExitCode: 3}},
+			JobStatus{State: Ended, Pod: "p", Node: "n", Message: "FAIL", ExitCode: 3}},
 		{"out of memory", []string{job, container("Failed", `"terminated": {"exitCode": 137, "reason": "OOMKilled"}`)},
-			Status{State: Ended, Pod: "p", Node: "n", ExitCode: 137, Problem: Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}}},
+			JobStatus{State: Ended, Pod: "p", Node: "n", ExitCode: 137, Problem: Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}}},
 		{"evicted", []string{job, pod(`"phase": "Failed", "reason": "Evicted", "message": "low on memory"`)},
-			Status{State: Ended, Pod: "p", Node: "n", Problem: Problem{Message: "Evicted: low on memory"}}},
-		{"deadline", []string{failedJob("Failed", "DeadlineExceeded")}, Status{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
-		{"terminated at the deadline", []string{failedJob("FailureTarget", "DeadlineExceeded"), deletedPod}, Status{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
+			JobStatus{State: Ended, Pod: "p", Node: "n", Problem: Problem{Message: "Evicted: low on memory"}}},
+		{"deadline", []string{failedJob("Failed", "DeadlineExceeded")}, JobStatus{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
+		{"terminated at the deadline", []string{failedJob("FailureTarget", "DeadlineExceeded"), deletedPod}, JobStatus{State: Ended, Problem: Problem{Message: "DeadlineExceeded"}}},
 		{"pod is being deleted", []string{job, deletedPod}, deleted},
 		{"pod is gone", []string{failedJob("Failed", "BackoffLimitExceeded")}, deleted},
 		{"pod is gone before the job fails", []string{failedJob("FailureTarget", "BackoffLimitExceeded")}, deleted},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			responses := map[string]string{"-l storebench/run=abc,app.kubernetes.io/instance=storebench-abc-gp3": list(test.objects...)}
+			responses := map[string]string{"-l storebench/run=abc,app.kubernetes.io/instance=storebench-abc-gp3": objectListJSON(test.objects...)}
 			for _, uid := range []string{"job", "pod", "claim"} {
-				responses["involvedObject.uid="+uid] = list(
+				responses["involvedObject.uid="+uid] = objectListJSON(
 					`{"reason": "Old", "lastTimestamp": "2026-01-01T00:00:00Z"}`,
 					`{"reason": "Latest", "message": "the `+uid+`", "eventTime": "2026-01-01T00:00:01Z"}`)
 			}
@@ -184,9 +184,9 @@ func TestDelete(t *testing.T) {
 						return nil, errors.New("timeout")
 					case args[0] == "get" && test.claims > 0:
 						test.claims--
-						return []byte(list(`{"kind": "PersistentVolumeClaim"}`)), nil
+						return []byte(objectListJSON(`{"kind": "PersistentVolumeClaim"}`)), nil
 					}
-					return []byte(list()), nil
+					return []byte(objectListJSON()), nil
 				}}
 				err := k.Delete(t.Context(), testJob(t))
 				hasHint := strings.Contains(fmt.Sprint(err), k.DeleteCommand("abc"))

@@ -1,6 +1,4 @@
-// Package kubectl uses the user's kubectl to create, watch and delete jobs and to fetch their logs. It
-// modifies only objects with the label of its run.
-package kubectl
+package k8s
 
 import (
 	"bytes"
@@ -23,7 +21,8 @@ import (
 	"storebench/internal/escape"
 )
 
-// Kubectl runs kubectl from the PATH. Flags select the cluster and namespace.
+// Kubectl runs the user's kubectl from the PATH to create, watch and delete jobs and to fetch their logs. It
+// modifies only objects with the label of its run. Flags select the cluster and namespace.
 type Kubectl struct {
 	Flags []string
 
@@ -138,8 +137,8 @@ func (k Kubectl) get(ctx context.Context, list any, args ...string) error {
 	return nil
 }
 
-// Class is a storage class.
-type Class struct {
+// StorageClass is a storage class.
+type StorageClass struct {
 	Metadata          Metadata `json:"metadata"`
 	Provisioner       string   `json:"provisioner"`
 	ReclaimPolicy     string   `json:"reclaimPolicy"`
@@ -156,23 +155,23 @@ type Metadata struct {
 }
 
 // Default reports whether c is the default storage class.
-func (c Class) Default() bool {
+func (c StorageClass) Default() bool {
 	return c.Metadata.Annotations["storageclass.kubernetes.io/is-default-class"] == "true"
 }
 
 // Manual reports whether volumes of the class must be provisioned by hand.
-func (c Class) Manual() bool { return c.Provisioner == "kubernetes.io/no-provisioner" }
+func (c StorageClass) Manual() bool { return c.Provisioner == "kubernetes.io/no-provisioner" }
 
 // Retains reports whether volumes outlive their claims.
-func (c Class) Retains() bool { return c.ReclaimPolicy == "Retain" }
+func (c StorageClass) Retains() bool { return c.ReclaimPolicy == "Retain" }
 
 // ErrForbidden is wrapped by errors that are due to missing permissions.
 var ErrForbidden = errors.New("not allowed")
 
 // Classes lists the storage classes. It is the first request, so its error explains how to select a
 // cluster.
-func (k Kubectl) Classes(ctx context.Context) ([]Class, error) {
-	var list struct{ Items []Class }
+func (k Kubectl) Classes(ctx context.Context) ([]StorageClass, error) {
+	var list struct{ Items []StorageClass }
 	err := k.get(ctx, &list, "storageclasses")
 	switch {
 	case err == nil, errors.Is(err, ErrNoKubectl), ctx.Err() != nil:
