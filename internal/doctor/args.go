@@ -17,7 +17,6 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/store"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/nats/monitor"
@@ -180,7 +179,7 @@ func classifyFile(name string, guess func(argKind)) (argKind, error) {
 
 // classifyDir rejects a directory of logs, which would otherwise be CLEAR without any log being read.
 func classifyDir(dir string) (argKind, error) {
-	if _, err := store.Dir(dir); err == nil {
+	if _, err := accountsDir(dir); err == nil {
 		return dirArg, nil
 	}
 	entries, _ := os.ReadDir(dir) // examining the volume reports the error

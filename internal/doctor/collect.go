@@ -12,10 +12,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/machine"
-	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
-	"storebench/internal/doctor/store"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/sys/sampling"
@@ -117,7 +114,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	if err != nil {
 		return err
 	}
-	e.Machine = &machine.Facts{Volume: volume}
+	e.Machine = &MachineFacts{Volume: volume}
 	if volume.Device.Name != "" && !volume.Unresponsive {
 		sampler := sampling.StartSampler(volume.Device.Name)
 		select {
@@ -127,7 +124,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 		stats, elapsed := sampler.Lap()
 		e.Machine.Device, e.Machine.Interval = stats.Device, elapsed
 	}
-	e.Machine.Host = machineFacts(ctx, volume.Devices())
+	e.Machine.Host = hostFacts(ctx, volume.Devices())
 	return nil
 }
 
@@ -138,7 +135,7 @@ func (o *Options) listStore(ctx context.Context, e *Evidence) error {
 		return nil
 	}
 	var err error
-	if e.Store, err = store.List(ctx, o.Store); err != nil {
+	if e.Store, err = listStoreInWorker(ctx, o.Store); err != nil {
 		e.Gaps = append(e.Gaps, newGap(diagnosis.Store, o.Store, err))
 	}
 	return nil
@@ -175,16 +172,16 @@ func (o *Options) readHeaps(ctx context.Context, e *Evidence) error {
 }
 
 // readHeap reads a heap profile from a file or a profiling port.
-func readHeap(ctx context.Context, name string) (*memory.Profile, error) {
+func readHeap(ctx context.Context, name string) (*HeapProfile, error) {
 	if u, isURL := httpURL(name); isURL {
-		return memory.Fetch(ctx, u)
+		return fetchHeapProfile(ctx, u)
 	}
 	in, err := input.Open(ctx, name, "heap profile")
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	p, err := memory.Read(name, in)
+	p, err := parseHeapProfile(name, in)
 	if err == nil {
 		p.Name = profileSuffix.ReplaceAllString(filepath.Base(name), "")
 	}

@@ -1,5 +1,6 @@
 // Package doctor collects evidence about an incident from running servers, logs, heap profiles
-// and a directory, and passes it to the analyzers in its subpackages.
+// and a directory, and diagnoses it. Each source has an analyzer: packages servers and logs, and the
+// files machine*.go, store.go and memory*.go. Package diagnosis ranks their findings.
 //
 // Anything on a volume is read by a worker process with a timeout, because the volume may be hung.
 package doctor

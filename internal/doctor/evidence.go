@@ -7,10 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/machine"
-	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
-	"storebench/internal/doctor/store"
 )
 
 // Evidence is everything that was collected. A report depends on nothing else. Logs are kept only
@@ -20,9 +17,9 @@ type Evidence struct {
 	Local   diagnosis.Node      `json:"local,omitzero"` // this machine
 	Servers []servers.Sample    `json:"servers,omitempty"`
 	Logs    *diagnosis.Analysis `json:"logs,omitempty"`
-	Store   *store.Listing      `json:"store,omitempty"`
-	Machine *machine.Facts      `json:"machine,omitempty"`
-	Heaps   []*memory.Profile   `json:"heaps,omitempty"`
+	Store   *StoreListing       `json:"store,omitempty"`
+	Machine *MachineFacts       `json:"machine,omitempty"`
+	Heaps   []*HeapProfile      `json:"heaps,omitempty"`
 	Gaps    []Gap               `json:"gaps,omitempty"`
 }
 
@@ -60,10 +57,10 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 		live = all[0].Findings
 	}
 	if e.Machine != nil {
-		all = append(all, machine.Analyze(e.Machine))
+		all = append(all, analyzeMachine(e.Machine))
 	}
 	if e.Store != nil {
-		all = append(all, store.Analyze(e.Store))
+		all = append(all, analyzeStore(e.Store))
 	}
 	if e.Logs != nil {
 		logs := *e.Logs
@@ -73,7 +70,7 @@ func (e *Evidence) Diagnose() *diagnosis.Report {
 		all = append(all, logs)
 	}
 	for _, p := range e.Heaps {
-		all = append(all, memory.Analyze(p))
+		all = append(all, analyzeHeap(p))
 	}
 	for _, g := range e.Gaps {
 		all = append(all, g.analyze())

@@ -24,8 +24,8 @@ const (
 	hostMargin    = 500 * time.Millisecond // the worker stops this much earlier, to report what it has
 )
 
-// machineFacts returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
-func machineFacts(ctx context.Context, devices []string) host.Facts {
+// hostFacts returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
+func hostFacts(ctx context.Context, devices []string) host.Facts {
 	machine, err := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
 	if err != nil {
 		machine.ReadFailures = append(machine.ReadFailures, host.ReadFailure{Item: "machine's state", Reason: err.Error(), Incomplete: true})

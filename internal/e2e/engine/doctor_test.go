@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/doctor"
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/machine"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
 )
@@ -17,7 +17,7 @@ import (
 // doctorReport is the part of the output of doctor --json -v that these tests read.
 type doctorReport struct {
 	diagnosis.Report
-	Details struct{ Machine machine.Facts }
+	Details struct{ Machine doctor.MachineFacts }
 }
 
 func parseDoctorReport(t *testing.T, text string) (r doctorReport) {

@@ -1,4 +1,4 @@
-package memory
+package doctor
 
 import (
 	"encoding/json"
@@ -14,17 +14,17 @@ import (
 	"storebench/internal/nats/heap"
 )
 
-const profiles = "../../nats/heap/testdata/"
+const heapTestdata = "../nats/heap/testdata/"
 
-// load reads a recorded profile, multiplies its sizes by scale, and passes it through JSON.
-func load(t *testing.T, name string, scale int64) *Profile {
+// loadHeapProfile reads a recorded profile, multiplies its sizes by scale, and passes it through JSON.
+func loadHeapProfile(t *testing.T, name string, scale int64) *HeapProfile {
 	t.Helper()
-	f, err := os.Open(profiles + name + ".pb.gz")
+	f, err := os.Open(heapTestdata + name + ".pb.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	p, err := Read("heap.pb.gz", f)
+	p, err := parseHeapProfile("heap.pb.gz", f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,37 +33,37 @@ func load(t *testing.T, name string, scale int64) *Profile {
 		p.Heap.Factors[i].Bytes *= scale
 	}
 	data, err := json.Marshal(p)
-	decoded := &Profile{}
+	decoded := &HeapProfile{}
 	if err := errors.Join(err, json.Unmarshal(data, decoded)); err != nil {
 		t.Fatal(err)
 	}
 	return decoded
 }
 
-func TestAnalyze(t *testing.T) {
-	only := func(factor string) *Profile {
-		return &Profile{Name: "n0", Heap: heap.Profile{Bytes: 8 << 30, Factors: []heap.Share{{Factor: heap.Factor{Name: factor, Title: factor}, Bytes: 8 << 30}}}}
+func TestAnalyzeHeap(t *testing.T) {
+	only := func(factor string) *HeapProfile {
+		return &HeapProfile{Name: "n0", Heap: heap.Profile{Bytes: 8 << 30, Factors: []heap.Share{{Factor: heap.Factor{Name: factor, Title: factor}, Bytes: 8 << 30}}}}
 	}
-	resident := load(t, "receiver-2.12.4", 1)
+	resident := loadHeapProfile(t, "receiver-2.12.4", 1)
 	resident.Resident = 4 << 30
 	for name, tt := range map[string]struct {
-		profile *Profile
+		profile *HeapProfile
 		want    diagnosis.Answer
 		text    string
 	}{
-		"small catch-up":       {load(t, "receiver-2.15.3", 1), diagnosis.None, "Catch-up (receiver)"},
-		"large catch-up":       {load(t, "receiver-2.15.3", 100), diagnosis.Yes, "Catch-up (receiver)"},
+		"small catch-up":       {loadHeapProfile(t, "receiver-2.15.3", 1), diagnosis.None, "Catch-up (receiver)"},
+		"large catch-up":       {loadHeapProfile(t, "receiver-2.15.3", 100), diagnosis.Yes, "Catch-up (receiver)"},
 		"large resident size":  {resident, diagnosis.Likely, "GiB resident"},
-		"sender 2.12.4":        {load(t, "sender-2.12.4", 100), diagnosis.Likely, "Send buffers"},
-		"sender 2.15.3":        {load(t, "sender-2.15.3", 100), diagnosis.Likely, "Consumers: cached blocks"},
-		"service imports":      {load(t, "requests-2.15.3", 100), diagnosis.None, "Service imports"},
+		"sender 2.12.4":        {loadHeapProfile(t, "sender-2.12.4", 100), diagnosis.Likely, "Send buffers"},
+		"sender 2.15.3":        {loadHeapProfile(t, "sender-2.15.3", 100), diagnosis.Likely, "Consumers: cached blocks"},
+		"service imports":      {loadHeapProfile(t, "requests-2.15.3", 100), diagnosis.None, "Service imports"},
 		"slow clients":         {only("send-buffers"), diagnosis.None, ""},
 		"consumer block cache": {only("consumer-blocks"), diagnosis.Likely, ""},
 		"Raft backlog":         {only("raft-entries"), diagnosis.Unknown, ""},
-		"no samples":           {&Profile{Name: "n0"}, diagnosis.Unknown, "no samples"},
+		"no samples":           {&HeapProfile{Name: "n0"}, diagnosis.Unknown, "no samples"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := Analyze(tt.profile)
+			a := analyzeHeap(tt.profile)
 			for _, f := range a.Findings {
 				if err := f.Validate(); err != nil {
 					t.Error(err)
@@ -79,7 +79,7 @@ func TestAnalyze(t *testing.T) {
 	}
 }
 
-func TestFetch(t *testing.T) {
+func TestFetchHeapProfile(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path != "/debug/pprof/heap":
@@ -87,12 +87,12 @@ func TestFetch(t *testing.T) {
 		case r.URL.Query().Has("debug"):
 			_, _ = w.Write([]byte("# HeapAlloc = 42\n"))
 		default:
-			http.ServeFile(w, r, profiles+"requests-2.15.3.pb.gz")
+			http.ServeFile(w, r, heapTestdata+"requests-2.15.3.pb.gz")
 		}
 	}))
 	defer server.Close()
 	u := &url.URL{Scheme: "http", User: url.UserPassword("me", "secret"), Host: server.Listener.Addr().String(), RawQuery: "debug=1"}
-	p, err := Fetch(t.Context(), u)
+	p, err := fetchHeapProfile(t.Context(), u)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestFetch(t *testing.T) {
 		t.Errorf("got %+v, %v", p, err)
 	}
 	u.Path = "/page"
-	if _, err := Fetch(t.Context(), u); !errors.Is(err, heap.ErrNotHeap) || strings.Contains(err.Error(), "secret") {
+	if _, err := fetchHeapProfile(t.Context(), u); !errors.Is(err, heap.ErrNotHeap) || strings.Contains(err.Error(), "secret") {
 		t.Errorf("got %v, want ErrNotHeap without the password", err)
 	}
 }

@@ -1,4 +1,4 @@
-package machine
+package doctor
 
 import "storebench/internal/doctor/diagnosis"
 
@@ -12,17 +12,17 @@ var (
 	deviceSaturated = storageFinding("device-saturated", diagnosis.Failing, diagnosis.Slow, "Storage is too slow on {node}")
 	deviceSlow      = likely(storageFinding("device-slow", diagnosis.Warning, diagnosis.Slow, "Storage may be too slow on {node}", diagnosis.ProbeDisk, diagnosis.FasterVolume))
 
-	readOnly     = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
-	kernelErrors = storageFinding("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
-	diskFailing  = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
-	diskWorn     = storageFinding("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
+	volumeReadOnly = storageFinding("read-only", diagnosis.Failing, diagnosis.IOError, "The volume on {node} is read-only")
+	kernelErrors   = storageFinding("kernel-io-errors", diagnosis.Failing, diagnosis.IOError, "The kernel logged storage errors on {node}")
+	diskFailing    = storageFinding("disk-failing", diagnosis.Failing, diagnosis.IOError, "A disk on {node} is failing")
+	diskWorn       = storageFinding("disk-worn", diagnosis.Warning, diagnosis.IOError, "A disk on {node} is worn or has media errors")
 
-	volumeFull = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
-	noInodes   = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
-	nearlyFull = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
+	volumeFull       = storageFinding("volume-full", diagnosis.Failing, diagnosis.Full, "The volume on {node} is full")
+	noInodes         = storageFinding("no-inodes", diagnosis.Failing, diagnosis.Full, "The volume on {node} is out of inodes")
+	volumeNearlyFull = storageFinding("volume-nearly-full", diagnosis.Warning, diagnosis.Full, "The volume on {node} is nearly full")
 
-	notPersistent = storageFinding("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
-	unsupported   = storageFinding("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
+	notPersistent         = storageFinding("not-persistent", diagnosis.Warning, diagnosis.NotPersistent, "The volume on {node} is not persistent")
+	unsupportedFileSystem = storageFinding("unsupported-file-system", diagnosis.Warning, diagnosis.NotPersistent, "The file system on {node} is not supported for JetStream",
 		diagnosis.CopyStore, diagnosis.Step{Text: "Plan a move to ext4 or XFS on a block device."})
 	unsafeOption = storageFinding("unsafe-mount-option", diagnosis.Warning, diagnosis.NotPersistent, "A mount option on {node} disables durability",
 		diagnosis.Step{Text: "Remove the option from fstab or the storage class, and mount the volume again."})
@@ -34,8 +34,8 @@ var (
 	oomKill   = diagnosis.Finding{ID: "oom-kill", Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: diagnosis.Memory, Summary: "{node} ran out of memory"}
 	lowMemory = diagnosis.Finding{ID: "memory-pressure", Severity: diagnosis.Warning, Storage: diagnosis.None, Cause: diagnosis.Memory, Summary: "{node} is under memory pressure"}
 
-	deviceWarning = diagnosis.Finding{ID: "device-warning", Storage: diagnosis.None, Summary: "The kernel logged a warning about the device"}
-	incomplete    = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
+	deviceWarning        = diagnosis.Finding{ID: "device-warning", Storage: diagnosis.None, Summary: "The kernel logged a warning about the device"}
+	inspectionIncomplete = diagnosis.Finding{ID: "incomplete", Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Summary: "The inspection of {node} did not finish"}
 )
 
 // storageFinding returns a finding with the answer Yes.

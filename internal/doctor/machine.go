@@ -1,6 +1,4 @@
-// Package machine diagnoses storage problems from the facts of a volume and its host: file system
-// and free space, device latency and utilization, kernel and SMART errors, and memory pressure.
-package machine
+package doctor
 
 import (
 	"fmt"
@@ -15,8 +13,8 @@ import (
 	"storebench/results/system"
 )
 
-// Facts is the input of Analyze.
-type Facts struct {
+// MachineFacts describes a volume and its host. It is the input of analyzeMachine.
+type MachineFacts struct {
 	Volume system.Volume `json:"volume"`
 	Host   host.Facts    `json:"host"`
 	// Device holds the statistics of the volume's device over Interval; nil if there are none.
@@ -24,17 +22,19 @@ type Facts struct {
 	Interval time.Duration   `json:"interval_ns,omitempty"`
 }
 
-// analyzer accumulates the results of the checks.
-type analyzer struct {
-	Facts
+// machineAnalyzer accumulates the results of the checks.
+type machineAnalyzer struct {
+	MachineFacts
 	findings []diagnosis.Finding
 	overview page.Lines
 	details  page.Lines
 }
 
-// Analyze evaluates f. The findings have no nodes: they concern the local machine.
-func Analyze(f *Facts) diagnosis.Analysis {
-	a := analyzer{Facts: *f, overview: overview(f.Volume)}
+// analyzeMachine diagnoses storage problems from f: file system and free space, device latency and
+// utilization, kernel and SMART errors, and memory pressure. The findings have no nodes: they concern the
+// local machine.
+func analyzeMachine(f *MachineFacts) diagnosis.Analysis {
+	a := machineAnalyzer{MachineFacts: *f, overview: volumeOverview(f.Volume)}
 	// The order breaks ties in a report: causes precede their effects.
 	a.checkSpace()
 	a.checkResponse()
@@ -46,14 +46,14 @@ func Analyze(f *Facts) diagnosis.Analysis {
 	notChecked, reasons := a.gaps()
 	return diagnosis.Analysis{
 		Source: diagnosis.Machine, NotChecked: notChecked, Findings: a.findings,
-		Checked: a.Volume.Path, DiskMeasured: a.Device != nil && a.Device.Writes >= minRequests,
+		Checked: a.Volume.Path, DiskMeasured: a.Device != nil && a.Device.Writes >= minDeviceRequests,
 		Overview: []page.Part{{Lines: a.overview}},
 		Details:  []page.Part{{Title: "Machine", Lines: a.details}, {Title: "Not readable on this machine", Lines: reasons}},
 	}
 }
 
 // gaps returns what could not be examined, as short phrases and with reasons and remedies.
-func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
+func (a *machineAnalyzer) gaps() (phrases []string, reasons page.Lines) {
 	add := func(what string, why ...string) {
 		phrases = append(phrases, what)
 		reasons.Add("", what+": "+strings.Join(slices.DeleteFunc(why, func(s string) bool { return s == "" }), "; "))
@@ -68,7 +68,7 @@ func (a *analyzer) gaps() (phrases []string, reasons page.Lines) {
 }
 
 // report adds f with one sentence of evidence, or adds the sentence to an equivalent finding.
-func (a *analyzer) report(f diagnosis.Finding, format string, args ...any) {
+func (a *machineAnalyzer) report(f diagnosis.Finding, format string, args ...any) {
 	i := slices.IndexFunc(a.findings, func(g diagnosis.Finding) bool { return g.ID == f.ID && g.Severity == f.Severity })
 	if i < 0 {
 		i, a.findings = len(a.findings), append(a.findings, f)

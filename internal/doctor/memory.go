@@ -1,6 +1,4 @@
-// Package memory determines from a heap profile whether a replica's catch-up is what uses a
-// nats-server's memory.
-package memory
+package doctor
 
 import (
 	"context"
@@ -17,7 +15,7 @@ import (
 )
 
 const (
-	fetchTimeout = 30 * time.Second // the server may be hung
+	heapFetchTimeout = 30 * time.Second // the server may be hung
 	// largeHeap is the live heap in bytes from which its composition matters. A catch-up that keeps
 	// pace with the disk stays below it: the recorded ones in package heap use about 250 MiB.
 	largeHeap = 1 << 30
@@ -32,28 +30,28 @@ var (
 	indirectFactors = []string{"consumer-blocks", "send-buffers"}
 )
 
-// Profile is a heap profile of one server.
-type Profile struct {
+// HeapProfile is a heap profile of one server.
+type HeapProfile struct {
 	Name string `json:"name"` // the file or host
 	// Resident is the server's resident memory in bytes, or 0 if unknown. The caller sets it.
 	Resident int64        `json:"resident,omitempty"`
 	Heap     heap.Profile `json:"heap"`
-	Stats    *heap.Stats  `json:"runtime,omitempty"` // only from Fetch
+	Stats    *heap.Stats  `json:"runtime,omitempty"` // only from fetchHeapProfile
 }
 
-// Read parses a heap profile. The error wraps heap.ErrNotHeap if r has other content.
-func Read(name string, r io.Reader) (*Profile, error) {
+// parseHeapProfile parses a heap profile. The error wraps heap.ErrNotHeap if r has other content.
+func parseHeapProfile(name string, r io.Reader) (*HeapProfile, error) {
 	p, err := heap.Read(r)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &Profile{Name: name, Heap: *p}, nil
+	return &HeapProfile{Name: name, Heap: *p}, nil
 }
 
-// Fetch gets a heap profile and the runtime's statistics from a profiling port (prof_port). The
+// fetchHeapProfile gets a heap profile and the runtime's statistics from a profiling port (prof_port). The
 // path of u defaults to /debug/pprof/heap. Neither the result nor an error contains its credentials.
-func Fetch(ctx context.Context, u *url.URL) (p *Profile, err error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+func fetchHeapProfile(ctx context.Context, u *url.URL) (p *HeapProfile, err error) {
+	ctx, cancel := context.WithTimeout(ctx, heapFetchTimeout)
 	defer cancel()
 	target, query := *u, u.Query()
 	if target.Path == "" || target.Path == "/" {
@@ -62,7 +60,7 @@ func Fetch(ctx context.Context, u *url.URL) (p *Profile, err error) {
 	query.Del("debug")
 	target.RawQuery = query.Encode()
 	err = monitor.Fetch(ctx, &target, func(body io.Reader) (err error) {
-		p, err = Read(u.Host, body)
+		p, err = parseHeapProfile(u.Host, body)
 		return err
 	})
 	if err != nil {
@@ -80,8 +78,8 @@ func Fetch(ctx context.Context, u *url.URL) (p *Profile, err error) {
 	return p, nil
 }
 
-// Analyze reports what p's memory is used for, and whether that is a catch-up.
-func Analyze(p *Profile) diagnosis.Analysis {
+// analyzeHeap reports what p's memory is used for, and whether that is a catch-up.
+func analyzeHeap(p *HeapProfile) diagnosis.Analysis {
 	a := diagnosis.Analysis{Source: diagnosis.Heap, Nodes: []diagnosis.Node{{Name: p.Name}}}
 	if p.Heap.Bytes <= 0 {
 		a.NotChecked = []string{"the heap profile " + p.Name + ", which has no samples"}
@@ -101,13 +99,13 @@ func Analyze(p *Profile) diagnosis.Analysis {
 
 // finding classifies a large heap by the factors that use most of it. A profile does not show the
 // memory limit, so the severity is at most Warning.
-func (p *Profile) finding() (f diagnosis.Finding, ok bool) {
+func (p *HeapProfile) finding() (f diagnosis.Finding, ok bool) {
 	if max(p.Heap.Bytes, p.Resident/2) < largeHeap { // with the default GOGC, a process takes twice its live heap
 		return f, false
 	}
 	f = diagnosis.Finding{ID: "heap-catchup", Severity: diagnosis.Warning, Nodes: []string{p.Name}, Kind: diagnosis.CatchupMemory}
 	for _, s := range p.Heap.Factors[:min(len(p.Heap.Factors), 2)] {
-		f.Evidence = append(f.Evidence, fmt.Sprintf("%q uses %s (%s) of the %s heap.", s.Title, page.Size(s.Bytes), percent(s.Bytes, p.Heap.Bytes), page.Size(p.Heap.Bytes)))
+		f.Evidence = append(f.Evidence, fmt.Sprintf("%q uses %s (%s) of the %s heap.", s.Title, page.Size(s.Bytes), percentOf(s.Bytes, p.Heap.Bytes), page.Size(p.Heap.Bytes)))
 	}
 	catchup, indirect, half := p.bytesOf(catchupFactors), p.bytesOf(indirectFactors), p.Heap.Bytes/2
 	if catchup == 0 { // the send buffers belong to slow clients
@@ -130,7 +128,7 @@ func (p *Profile) finding() (f diagnosis.Finding, ok bool) {
 }
 
 // bytesOf returns the heap bytes that the named factors use.
-func (p *Profile) bytesOf(factors []string) (n int64) {
+func (p *HeapProfile) bytesOf(factors []string) (n int64) {
 	for _, s := range p.Heap.Factors {
 		if slices.Contains(factors, s.Name) {
 			n += s.Bytes

@@ -1,4 +1,4 @@
-package memory
+package doctor
 
 import (
 	"fmt"
@@ -8,11 +8,11 @@ import (
 )
 
 // factorTable lists the factors that use at least minFraction of the heap.
-func (p *Profile) factorTable(title string, minFraction float64) page.Part {
+func (p *HeapProfile) factorTable(title string, minFraction float64) page.Part {
 	t := page.Part{Title: title, Columns: []string{"purpose", "#size", "#share"}}
 	add := func(purpose string, bytes int64) {
 		if bytes > 0 && float64(bytes) >= minFraction*float64(p.Heap.Bytes) {
-			t.Rows = append(t.Rows, []string{purpose, page.Size(bytes), percent(bytes, p.Heap.Bytes)})
+			t.Rows = append(t.Rows, []string{purpose, page.Size(bytes), percentOf(bytes, p.Heap.Bytes)})
 		}
 	}
 	for _, s := range p.Heap.Factors {
@@ -28,7 +28,7 @@ func (p *Profile) factorTable(title string, minFraction float64) page.Part {
 }
 
 // residentTable breaks down the server's resident memory.
-func (p *Profile) residentTable() page.Part {
+func (p *HeapProfile) residentTable() page.Part {
 	t := page.Part{Title: "Resident memory", Columns: []string{"part", "#size"}}
 	for _, part := range p.Heap.Resident(p.Resident, p.Stats) {
 		t.Rows = append(t.Rows, []string{part.Title, page.Size(max(part.Bytes, 0))})
@@ -37,7 +37,7 @@ func (p *Profile) residentTable() page.Part {
 }
 
 // unknownTable lists the largest allocation stacks that belong to no factor.
-func (p *Profile) unknownTable() page.Part {
+func (p *HeapProfile) unknownTable() page.Part {
 	t := page.Part{Title: "Largest unclassified stacks", Columns: []string{"#size", "functions"}}
 	for _, s := range p.Heap.Unknown {
 		t.Rows = append(t.Rows, []string{page.Size(s.Bytes), strings.Join(s.Functions, " < ")})
@@ -45,4 +45,4 @@ func (p *Profile) unknownTable() page.Part {
 	return t
 }
 
-func percent(n, total int64) string { return fmt.Sprintf("%.0f%%", 100*float64(n)/float64(total)) }
+func percentOf(n, total int64) string { return fmt.Sprintf("%.0f%%", 100*float64(n)/float64(total)) }

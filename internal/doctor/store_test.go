@@ -1,4 +1,4 @@
-package store
+package doctor
 
 import (
 	"errors"
@@ -12,7 +12,7 @@ import (
 	"storebench/internal/doctor/diagnosis"
 )
 
-func TestList(t *testing.T) {
+func TestWalkStore(t *testing.T) {
 	dir := t.TempDir()
 	for name, size := range map[string]int{
 		"A/streams/PLAIN/msgs/1.blk": 30, "A/streams/PLAIN/msgs/2.blk": 10, "A/streams/PLAIN/msgs/index.db": 500, "A/streams/PLAIN/obs/C/o.dat": 500,
@@ -24,20 +24,20 @@ func TestList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	streams := &Listing{Streams: []Stream{
+	streams := &StoreListing{Streams: []StreamBlocks{
 		{Account: "B", Name: "SECRET", Blocks: 1, Bytes: 90, LargestBlock: 90, Encrypted: true},
 		{Account: "A", Name: "PLAIN", Blocks: 2, Bytes: 40, LargestBlock: 30},
 	}}
-	for path, want := range map[string]*Listing{dir: streams, filepath.Join(dir, "jetstream"): streams, t.TempDir(): nil} {
-		got, err := list(path, func() {})
+	for path, want := range map[string]*StoreListing{dir: streams, filepath.Join(dir, "jetstream"): streams, t.TempDir(): nil} {
+		got, err := walkStore(path, func() {})
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", path, err, diff)
 		}
 	}
 }
 
-func TestControlCharactersAreEscaped(t *testing.T) {
-	a := Analyze(&Listing{Streams: []Stream{{Name: "\x1b[31mred\x07\u202e"}}})
+func TestStreamNamesAreEscaped(t *testing.T) {
+	a := analyzeStore(&StoreListing{Streams: []StreamBlocks{{Name: "\x1b[31mred\x07\u202e"}}})
 	var text strings.Builder
 	if err := diagnosis.New(diagnosis.Node{Name: "host"}, a).Page(true).Text(&text); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,4 @@
-// Package store lists the message blocks of each stream in a JetStream store. It uses only the
-// names and sizes of files, and opens none.
-package store
+package doctor
 
 import (
 	"cmp"
@@ -20,13 +18,13 @@ import (
 	"storebench/internal/worker"
 )
 
-// Listing describes the streams of a store that have blocks, the largest first.
-type Listing struct {
-	Streams []Stream `json:"streams"`
+// StoreListing describes the streams of a store that have blocks, the largest first.
+type StoreListing struct {
+	Streams []StreamBlocks `json:"streams"`
 }
 
-// Stream describes the message blocks of a stream. Sizes are in bytes.
-type Stream struct {
+// StreamBlocks describes the message blocks of a stream. Sizes are in bytes.
+type StreamBlocks struct {
 	Account      string `json:"account"`
 	Name         string `json:"name"`
 	Blocks       int64  `json:"blocks"`
@@ -35,9 +33,9 @@ type Stream struct {
 	Encrypted    bool   `json:"encrypted"`
 }
 
-// Dir returns the directory that holds the accounts of a store, given that directory or the
+// accountsDir returns the directory that holds the accounts of a store, given that directory or the
 // store_dir above it.
-func Dir(dir string) (string, error) {
+func accountsDir(dir string) (string, error) {
 	sub := filepath.Join(dir, "jetstream")
 	_, err := os.Stat(sub)
 	if abs, _ := filepath.Abs(dir); errors.Is(err, fs.ErrNotExist) && filepath.Base(abs) == "jetstream" {
@@ -46,16 +44,16 @@ func Dir(dir string) (string, error) {
 	return sub, err
 }
 
-// List lists the store in dir through a worker. It returns nil if dir holds no store.
-func List(ctx context.Context, dir string) (*Listing, error) {
-	listing, err := listTask.Call(ctx, dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
+// listStoreInWorker lists the store in dir through a worker. It returns nil if dir holds no store.
+func listStoreInWorker(ctx context.Context, dir string) (*StoreListing, error) {
+	listing, err := listStoreTask.Call(ctx, dir, dir, worker.Timeouts{Idle: worker.IdleTimeout})
 	return listing, worker.CommandError(ctx, err)
 }
 
-// listTask sends nil once per second while it makes progress, and then the listing.
-var listTask = worker.Define("list-store", func(_ context.Context, dir string, out worker.Out[*Listing]) error {
+// listStoreTask sends nil once per second while it makes progress, and then the listing.
+var listStoreTask = worker.Define("list-store", func(_ context.Context, dir string, out worker.Out[*StoreListing]) error {
 	last := time.Now()
-	listing, err := list(dir, func() {
+	listing, err := walkStore(dir, func() {
 		if time.Since(last) >= time.Second {
 			last = time.Now()
 			out.Send(nil)
@@ -68,30 +66,31 @@ var listTask = worker.Define("list-store", func(_ context.Context, dir string, o
 	return err
 })
 
-// list walks ACCOUNT/streams/STREAM/msgs, and calls progress for each file.
-func list(dir string, progress func()) (*Listing, error) {
-	dir, err := Dir(dir)
+// walkStore walks ACCOUNT/streams/STREAM/msgs, and calls progress for each file. It uses only the names and
+// sizes of files, and opens none.
+func walkStore(dir string, progress func()) (*StoreListing, error) {
+	dir, err := accountsDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	accounts, err := readDir(dir)
+	accounts, err := readDirIfExists(dir)
 	if err != nil {
 		return nil, err
 	}
-	listing := &Listing{Streams: []Stream{}}
+	listing := &StoreListing{Streams: []StreamBlocks{}}
 	for _, account := range accounts {
 		if account.Name() == "lost+found" { // only root can read it
 			continue
 		}
 		streamsDir := filepath.Join(dir, account.Name(), "streams")
-		streams, err := readDir(streamsDir)
+		streams, err := readDirIfExists(streamsDir)
 		if err != nil {
 			return nil, err
 		}
 		for _, stream := range streams {
-			s := Stream{Account: account.Name(), Name: stream.Name()}
+			s := StreamBlocks{Account: account.Name(), Name: stream.Name()}
 			if err := s.addBlocks(filepath.Join(streamsDir, s.Name, "msgs"), progress); err != nil {
 				return nil, err
 			}
@@ -100,13 +99,13 @@ func list(dir string, progress func()) (*Listing, error) {
 			}
 		}
 	}
-	slices.SortStableFunc(listing.Streams, func(a, b Stream) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	slices.SortStableFunc(listing.Streams, func(a, b StreamBlocks) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	return listing, nil
 }
 
 // addBlocks counts the blocks in dir. An encrypted block N.blk has its key in N.key.
-func (s *Stream) addBlocks(dir string, progress func()) error {
-	files, err := readDir(dir)
+func (s *StreamBlocks) addBlocks(dir string, progress func()) error {
+	files, err := readDirIfExists(dir)
 	for _, file := range files {
 		progress()
 		switch filepath.Ext(file.Name()) {
@@ -125,8 +124,8 @@ func (s *Stream) addBlocks(dir string, progress func()) error {
 	return err
 }
 
-// readDir is like os.ReadDir, but returns no entries if dir is missing or is not a directory.
-func readDir(dir string) ([]fs.DirEntry, error) {
+// readDirIfExists is like os.ReadDir, but returns no entries if dir is missing or is not a directory.
+func readDirIfExists(dir string) ([]fs.DirEntry, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
@@ -134,13 +133,13 @@ func readDir(dir string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// maxRows is the number of streams in a report that is not verbose.
-const maxRows = 10
+// maxStreamRows is the number of streams in a report that is not verbose.
+const maxStreamRows = 10
 
-// Analyze returns the tables of a listing. It has no findings.
-func Analyze(l *Listing) diagnosis.Analysis {
-	shown := min(len(l.Streams), maxRows)
-	largest, rest := table("Largest streams", l.Streams[:shown]), table("Other streams", l.Streams[shown:])
+// analyzeStore returns the tables of a listing. It has no findings.
+func analyzeStore(l *StoreListing) diagnosis.Analysis {
+	shown := min(len(l.Streams), maxStreamRows)
+	largest, rest := streamTable("Largest streams", l.Streams[:shown]), streamTable("Other streams", l.Streams[shown:])
 	if len(rest.Rows) > 0 {
 		largest.Rest = "… and " + units.Comma(int64(len(rest.Rows))) + " more, which -v lists"
 	}
@@ -150,7 +149,7 @@ func Analyze(l *Listing) diagnosis.Analysis {
 	}
 }
 
-func table(title string, streams []Stream) page.Part {
+func streamTable(title string, streams []StreamBlocks) page.Part {
 	t := page.Part{Title: title, Columns: []string{"stream", "#size", "#blocks", "#largest block", "encrypted"}}
 	for _, s := range streams {
 		encrypted := "no"

@@ -1,4 +1,4 @@
-package machine
+package doctor
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ const (
 	staleMessage  = 24 * time.Hour // an older one is only listed
 )
 
-func (a *analyzer) checkKernelLog() {
+func (a *machineAnalyzer) checkKernelLog() {
 	if n := len(a.Host.Messages); n > 0 {
 		a.overview.Add("Kernel", units.Plural(n, "message")+" about storage or memory, which -v lists")
 	} else if a.Host.KernelLogRead {
@@ -51,7 +51,7 @@ func (a *analyzer) checkKernelLog() {
 }
 
 // classify returns the finding for m, or false if m does not concern this volume or a nats-server.
-func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
+func (a *machineAnalyzer) classify(m host.Message) (diagnosis.Finding, bool) {
 	namesServer := strings.Contains(m.Text, "nats-server")
 	switch m.Kind {
 	case host.DeviceError, host.VolumeError:
@@ -66,7 +66,7 @@ func (a *analyzer) classify(m host.Message) (diagnosis.Finding, bool) {
 	return deviceWarning, true
 }
 
-func (a *analyzer) checkMemory() {
+func (a *machineAnalyzer) checkMemory() {
 	p := a.Host.MemoryPressure
 	if p == nil {
 		return

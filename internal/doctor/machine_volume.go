@@ -1,4 +1,4 @@
-package machine
+package doctor
 
 import (
 	"cmp"
@@ -21,8 +21,8 @@ const (
 	fullInodes       = 10 // about what one replicated stream needs
 )
 
-// overview returns the volume, device and space lines at the top of a report.
-func overview(v system.Volume) (lines page.Lines) {
+// volumeOverview returns the volume, device and space lines at the top of a report.
+func volumeOverview(v system.Volume) (lines page.Lines) {
 	mount := []string{v.FileSystem}
 	if v.MountPoint != "" {
 		mount = append(mount, "mounted at "+v.MountPoint)
@@ -32,7 +32,7 @@ func overview(v system.Volume) (lines page.Lines) {
 	}
 	mount = append(mount, "durability: "+v.Durability.State.Label())
 	lines.Add("Volume", page.JoinNonEmpty(mount...))
-	if all := devices(v); len(all) > 0 {
+	if all := blockDevices(v); len(all) > 0 {
 		device := deviceName(all[0])
 		if v.ThinPool != nil {
 			device += " in a thin pool"
@@ -48,7 +48,7 @@ func overview(v system.Volume) (lines page.Lines) {
 	return lines
 }
 
-func (a *analyzer) checkSpace() {
+func (a *machineAnalyzer) checkSpace() {
 	v := a.Volume
 	if v.Inodes > 0 {
 		a.details.Add("inodes", fmt.Sprintf("%s of %s free", units.Comma(v.InodesFree), units.Comma(v.Inodes)))
@@ -61,7 +61,7 @@ func (a *analyzer) checkSpace() {
 	}
 	free := v.FreeSpace()
 	if float64(free.Bytes) < lowSpaceFraction*float64(free.Size) {
-		f := nearlyFull
+		f := volumeNearlyFull
 		if free.Bytes < fullBytes {
 			f = volumeFull
 		}
@@ -71,7 +71,7 @@ func (a *analyzer) checkSpace() {
 		a.report(f, "%s has %s of %s %s (expected: over %s).", v.Path, page.Size(free.Bytes), page.Size(free.Size), free.Available(), percent(lowSpaceFraction))
 	}
 	if free.InodesKnown && free.Inodes < lowInodes {
-		f := nearlyFull
+		f := volumeNearlyFull
 		if free.Inodes < fullInodes {
 			f = noInodes
 		}
@@ -80,7 +80,7 @@ func (a *analyzer) checkSpace() {
 }
 
 // checkResponse reports a volume that is hung or read-only.
-func (a *analyzer) checkResponse() {
+func (a *machineAnalyzer) checkResponse() {
 	v := a.Volume
 	switch {
 	case v.Unresponsive:
@@ -90,19 +90,19 @@ func (a *analyzer) checkResponse() {
 		}
 		a.report(volumeHung, "Reading from %s (%s) timed out (expected: milliseconds).%s", v.Path, v.FileSystem, hint)
 	case v.Incomplete:
-		a.report(incomplete, "The inspection of %s timed out: the volume is slow or hung, or the machine is overloaded.", v.Path)
+		a.report(inspectionIncomplete, "The inspection of %s timed out: the volume is slow or hung, or the machine is overloaded.", v.Path)
 	}
 	if v.ReadOnly {
-		a.report(readOnly, "%s is mounted read-only, either on purpose or by the kernel after a disk error.", cmp.Or(v.MountPoint, v.Path))
+		a.report(volumeReadOnly, "%s is mounted read-only, either on purpose or by the kernel after a disk error.", cmp.Or(v.MountPoint, v.Path))
 	}
 	for _, u := range a.Host.ReadFailures {
 		if u.Incomplete {
-			a.report(incomplete, "Reading the %s did not finish: %s.", u.Item, u.Reason)
+			a.report(inspectionIncomplete, "Reading the %s did not finish: %s.", u.Item, u.Reason)
 		}
 	}
 }
 
-func (a *analyzer) checkFileSystem() {
+func (a *machineAnalyzer) checkFileSystem() {
 	v := a.Volume
 	a.details.Add("mount options", strings.Join(v.MountOptions, ","))
 	if v.Durability.Reason != "" {
@@ -115,18 +115,18 @@ func (a *analyzer) checkFileSystem() {
 		}
 		a.report(f, "Data in %s can be lost in a %s, even after an fsync: %s.", v.Path, event, v.Durability.Reason)
 	} else if d, ok := v.Unsupported(); ok {
-		a.report(unsupported, "At %s, %s.", v.Path, d.Reason)
+		a.report(unsupportedFileSystem, "At %s, %s.", v.Path, d.Reason)
 	}
 	if v.FileSystem == "overlay" {
 		a.report(containerLayer, "%s is in a container's writable layer, not on a mounted volume.", v.Path)
 	}
 }
 
-// minRequests is the number of requests from which their mean latency counts on a device that is not busy.
-const minRequests = 3
+// minDeviceRequests is the number of requests from which their mean latency counts on a device that is not busy.
+const minDeviceRequests = 3
 
 // checkDevice evaluates the utilization and the mean latencies of the volume's device.
-func (a *analyzer) checkDevice() {
+func (a *machineAnalyzer) checkDevice() {
 	d := a.Device
 	if d == nil {
 		return
@@ -138,7 +138,7 @@ func (a *analyzer) checkDevice() {
 		count   uint64
 		seconds float64
 	}{{"read", d.Reads, d.ReadSeconds}, {"write", d.Writes, d.WriteSeconds}, {"cache flush", d.Flushes, d.FlushSeconds}} {
-		slowRequests = slowRequests || r.count >= minRequests && r.seconds >= cause.DeviceStall
+		slowRequests = slowRequests || r.count >= minDeviceRequests && r.seconds >= cause.DeviceStall
 		if r.count > 0 {
 			load = append(load, fmt.Sprintf("%s %s (mean of %s)", r.name, page.Seconds(r.seconds), units.Comma(int64(r.count))))
 		}
@@ -157,7 +157,7 @@ func (a *analyzer) checkDevice() {
 	}
 }
 
-func (a *analyzer) checkSMART() {
+func (a *machineAnalyzer) checkSMART() {
 	for _, d := range a.Host.Disks {
 		health := units.Plural(d.Errors, "media error")
 		if d.EnduranceUsed > 0 {
@@ -172,8 +172,8 @@ func (a *analyzer) checkSMART() {
 	}
 }
 
-// devices returns the distinct block devices of v, from the top down.
-func devices(v system.Volume) (all []system.Device) {
+// blockDevices returns the distinct block devices of v, from the top down.
+func blockDevices(v system.Volume) (all []system.Device) {
 	if v.Device.Name != "" {
 		all = append(all, v.Device)
 	}
