@@ -12,7 +12,7 @@ import (
 
 	"storebench/internal/faultfs"
 	"storebench/internal/sys/volume"
-	"storebench/internal/testutil/scripttest"
+	"storebench/internal/testutil/clitest"
 )
 
 // repositoryRoot is relative to this package.
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()
 	}
-	if err := os.Setenv("COLUMNS", scripttest.Columns); err != nil {
+	if err := os.Setenv("COLUMNS", clitest.Columns); err != nil {
 		panic(err)
 	}
 	testscript.Main(m, map[string]func(){"storebench": main})
@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 // the developer do not make check refuse the file system.
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	testscript.Run(t, scripttest.Params(func(env *testscript.Env) error {
+	testscript.Run(t, clitest.ScriptParams(func(env *testscript.Env) error {
 		dir, runs := filepath.Join(env.WorkDir, "volume"), filepath.Join(env.WorkDir, "saved")
 		env.Setenv(searchRootEnv, env.WorkDir)
 		env.Setenv("VOLUME", dir)

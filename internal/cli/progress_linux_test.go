@@ -10,7 +10,7 @@ import (
 
 	"storebench/internal/activity"
 	"storebench/internal/engine/runner"
-	"storebench/internal/testutil/scripttest"
+	"storebench/internal/testutil/clitest"
 )
 
 // TestProgressEnds checks that nothing is drawn after end.
@@ -22,7 +22,7 @@ func TestProgressEnds(t *testing.T) {
 		"with time left": {{Step: "rate", Round: 1, Rounds: 3, Remaining: time.Minute}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			term := scripttest.OpenTerminal(t)
+			term := clitest.OpenTerminal(t)
 			synctest.Test(t, func(t *testing.T) {
 				view := newProgress(term.TTY, false, "starting")
 				for _, event := range events {
@@ -48,7 +48,7 @@ func TestProgressEnds(t *testing.T) {
 
 // TestProgressFollowsTime checks that the line advances during a long round.
 func TestProgressFollowsTime(t *testing.T) {
-	term := scripttest.OpenTerminal(t)
+	term := clitest.OpenTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
 		view := newProgress(term.TTY, false, "starting")
 		view.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})

@@ -17,14 +17,14 @@ import (
 	"syscall"
 	"time"
 
-	"storebench/internal/testutil/scripttest"
-
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	storage "k8s.io/api/storage/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/yaml"
+
+	"storebench/internal/testutil/clitest"
 )
 
 // kubectl is a fake kubectl in the scripts' PATH. It accepts only the commands that storebench
@@ -214,7 +214,7 @@ func (k kubectl) runPod(name string) error {
 	if err := os.WriteFile(filepath.Join(dir, "pid"), []byte(strconv.Itoa(cmd.Process.Pid)), 0o644); err != nil {
 		return err
 	}
-	code, err := scripttest.ExitCode(cmd.Wait())
+	code, err := clitest.ExitCode(cmd.Wait())
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "code"), []byte(strconv.Itoa(code)), 0o644))
 }
 

@@ -21,7 +21,6 @@ import (
 
 	"storebench/internal/faultfs"
 	"storebench/internal/testutil/clitest"
-	"storebench/internal/testutil/scripttest"
 )
 
 // The documented exit codes.
@@ -68,7 +67,7 @@ func (w withBinary) Run() int {
 }
 
 // TestScripts runs testdata/script. $VOLUME is an empty directory on a loop device. Besides the
-// commands of package scripttest there are:
+// commands of clitest.ScriptParams there are:
 //
 //	tmpfs DIR BYTES                 mounts a tmpfs until the script ends
 //	interrupt DIR PROGRAM [ARG...]  sends SIGINT once a round runs in DIR, and expects exit code 130
@@ -79,7 +78,7 @@ func TestScripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	params := scripttest.Params(func(env *testscript.Env) error {
+	params := clitest.ScriptParams(func(env *testscript.Env) error {
 		env.Setenv("PROFILE", profile)
 		dir, err := os.MkdirTemp(root, "script-")
 		env.Setenv("VOLUME", dir)
@@ -114,7 +113,7 @@ func cmdInterrupt(ts *testscript.TestScript, neg bool, args []string) {
 	go func() { ended <- cmd.Wait() }()
 	ts.Check(waitForRound(ts.MkAbs(args[0]), ended))
 	ts.Check(cmd.Process.Signal(os.Interrupt))
-	code, err := scripttest.ExitCode(<-ended)
+	code, err := clitest.ExitCode(<-ended)
 	ts.Check(err)
 	if code != exitInterrupted {
 		ts.Fatalf("exit code %d after SIGINT, want %d", code, exitInterrupted)

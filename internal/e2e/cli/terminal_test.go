@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/clitest"
-	"storebench/internal/testutil/scripttest"
 )
 
 // TestTerminal checks that the report or the error comes after all progress output.
@@ -53,7 +52,7 @@ func TestTerminal(t *testing.T) {
 // onTerminal runs storebench on a pseudo-terminal of the given TERM and returns its output.
 func onTerminal(t *testing.T, dir, args, kind string, ctrlC bool) string {
 	t.Helper()
-	term := scripttest.OpenTerminal(t)
+	term := clitest.OpenTerminal(t)
 	cmd := clitest.Command(t, "storebench", strings.Fields(strings.ReplaceAll(args, "DIR", dir))...)
 	cmd.Env = append(cmd.Env, "NO_COLOR=1", "TERM="+kind)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.TTY, term.TTY, term.TTY
@@ -71,7 +70,7 @@ func onTerminal(t *testing.T, dir, args, kind string, ctrlC bool) string {
 			t.Fatal(err)
 		}
 	}
-	if _, err := scripttest.ExitCode(<-ended); err != nil {
+	if _, err := clitest.ExitCode(<-ended); err != nil {
 		t.Fatal(err)
 	}
 	return term.Close()

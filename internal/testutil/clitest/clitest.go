@@ -1,4 +1,5 @@
-// Package clitest builds storebench and runs it as a user does, for end-to-end tests.
+// Package clitest builds storebench and runs it as a user does, for end-to-end tests. It also has the
+// testscript commands and the pseudo-terminal that they share with the unit tests of the command line.
 package clitest
 
 import (
@@ -18,7 +19,6 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/testutil/runtest"
-	"storebench/internal/testutil/scripttest"
 	"storebench/internal/testutil/volumetest"
 	"storebench/results"
 	"storebench/results/capacity"
@@ -76,7 +76,7 @@ func Command(t *testing.T, name string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+scripttest.Columns, ProcessTag(t))
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "COLUMNS="+Columns, ProcessTag(t))
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }

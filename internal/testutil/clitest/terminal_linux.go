@@ -1,4 +1,4 @@
-package scripttest
+package clitest
 
 import (
 	"bufio"
