@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"storebench/internal/testutil/clitest"
-	"storebench/internal/testutil/stacktest"
+	"storebench/internal/testutil/volumetest"
 )
 
 // TestStacks checks real FUSE file systems from a pod, which cannot see their daemons. Any
@@ -23,7 +23,7 @@ func TestStacks(t *testing.T) {
 	for _, name := range []string{"rclone", "sshfs"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			stack := stacktest.All[slices.IndexFunc(stacktest.All, func(s stacktest.Stack) bool { return s.Name == name })]
+			stack := volumetest.Stacks[slices.IndexFunc(volumetest.Stacks, func(s volumetest.Stack) bool { return s.Name == name })]
 			dir := t.TempDir()
 			if err := os.WriteFile(filepath.Join(dir, "short.yaml"), profile, 0o644); err != nil {
 				t.Fatal(err)

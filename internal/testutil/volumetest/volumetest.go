@@ -1,5 +1,5 @@
-// Package volumetest creates volumes with injected faults for end-to-end tests. They need
-// root, FUSE and loop devices; a missing prerequisite fails the test.
+// Package volumetest creates volumes for end-to-end tests: with injected faults, or on real storage software
+// (see Stack). They need root, FUSE and loop devices; a missing prerequisite fails the test.
 package volumetest
 
 import (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/testutil/stacktest"
+	"storebench/internal/testutil/volumetest"
 )
 
 // stacksExperiment checks each real storage stack, and then ranks the results.
@@ -30,19 +30,19 @@ func newStacksCmd(r *runner) *cobra.Command {
 	e := &stacksExperiment{runner: r, unranked: map[string]string{}}
 	cmd := r.command("stacks", "Run check as a pod would on real storage software (root; up to 1 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			for _, s := range stacktest.All {
+			for _, s := range volumetest.Stacks {
 				cases = append(cases, testCase{s.Name, s.Expected(), func(ctx context.Context, t trial) (observation, error) {
 					return e.check(ctx, t, s)
 				}})
 			}
-			return append(cases, testCase{"ranking", stacktest.All[0].Name + " first", e.rank}), nil
+			return append(cases, testCase{"ranking", volumetest.Stacks[0].Name + " first", e.rank}), nil
 		})
 	cmd.Flags().StringVar(&e.saveDir, "save", "", "save each result file and mountinfo line in `DIR`")
 	return cmd
 }
 
 // check runs storebench check on a stack, saves the result and verifies it.
-func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack) (observation, error) {
+func (e *stacksExperiment) check(ctx context.Context, t trial, s volumetest.Stack) (observation, error) {
 	storebench, err := e.storebenchPath(ctx)
 	if err != nil {
 		return observation{}, err
@@ -72,7 +72,7 @@ func (e *stacksExperiment) check(ctx context.Context, t trial, s stacktest.Stack
 // rank compares the results since the previous ranking.
 func (e *stacksExperiment) rank(ctx context.Context, _ trial) (observation, error) {
 	defer clear(e.unranked)
-	control := stacktest.All[0].Name
+	control := volumetest.Stacks[0].Name
 	if e.unranked[control] == "" || len(e.unranked) < 2 {
 		return observation{}, fmt.Errorf("not run: needs the results of %s and another stack", control)
 	}

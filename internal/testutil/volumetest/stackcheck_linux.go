@@ -1,6 +1,4 @@
-//go:build linux
-
-package stacktest
+package volumetest
 
 import (
 	"bytes"
@@ -21,8 +19,8 @@ import (
 	"storebench/results/evaluate"
 )
 
-// timeout bounds a check, in case the stack hangs.
-const timeout = 5 * time.Minute
+// stackCheckTimeout bounds a check, in case the stack hangs.
+const stackCheckTimeout = 5 * time.Minute
 
 // Both scripts run in process 1 of new mount, network and PID namespaces, so every mount and
 // daemon ends with it. The fixed paths keep the host's directory names out of the mount table.
@@ -65,8 +63,8 @@ unshare --pid --net --fork --mount-proc=pod/proc chroot --userspec=$uid:$uid --g
 `
 )
 
-// Result is what storebench check reported on a stack.
-type Result struct {
+// StackResult is what storebench check reported on a stack.
+type StackResult struct {
 	Verdict results.Status `json:"verdict"`
 	Cause   string         `json:"cause"`
 	Volume  struct {
@@ -85,11 +83,11 @@ type Result struct {
 // Check starts the stack, runs "storebench check /data --json" with args as an unprivileged
 // user, and removes the stack. dir is the command's working directory, and is given to that
 // user. Check returns an error if a program is missing or storebench prints no summary.
-func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string) (r Result, err error) {
+func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string) (r StackResult, err error) {
 	if err := s.checkPrerequisites(); err != nil {
 		return r, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, stackCheckTimeout)
 	defer cancel()
 	version, err := exec.CommandContext(ctx, "sh", "-c", s.version).CombinedOutput()
 	if err != nil {
@@ -156,7 +154,7 @@ func (s Stack) Expected() string {
 
 // Verify returns an error if r is wrong for the stack. No condition depends on the speed of the
 // machine.
-func (s Stack) Verify(r Result) error {
+func (s Stack) Verify(r StackResult) error {
 	namesCause := strings.Contains(strings.ToLower(r.Cause), s.Cause)
 	tooSlow := slices.ContainsFunc(r.findings, func(f evaluate.Finding) bool { return f.Threshold != nil && f.Outcome == evaluate.Failed })
 	switch {
@@ -175,6 +173,6 @@ func (s Stack) Verify(r Result) error {
 }
 
 // String returns the values that Verify compares.
-func (r Result) String() string {
+func (r StackResult) String() string {
 	return fmt.Sprintf("%s, %s: %s, exit %d", r.Volume.FileSystem, r.Volume.Durability, strings.ToUpper(r.Verdict.String()), r.ExitCode)
 }

@@ -1,10 +1,7 @@
-//go:build linux
+package volumetest
 
-// Package stacktest starts real storage software on loopback, and runs storebench check on it
-// with the privileges and visibility of a Kubernetes pod. It needs root.
-package stacktest
-
-// Stack is a storage system, and the result that storebench check must report for it.
+// Stack is a storage system, and the result that storebench check must report for it. A stack
+// is real storage software on loopback, which is checked with the privileges and visibility of a Kubernetes pod.
 type Stack struct {
 	Name string
 
@@ -49,8 +46,8 @@ const startSeaweedFS = `
 	retry sh -c 'ss -Hltn sport 8333 | grep .'
 	echo s3.bucket.create -name bucket | weed shell -master=127.0.0.1:9333`
 
-// All lists the stacks. The first is the control, a local file system on a block device.
-var All = []Stack{
+// Stacks lists the stacks. The first is the control, a local file system on a block device.
+var Stacks = []Stack{
 	{
 		Name: "ext4", FileSystem: "ext4", Durability: assumed,
 		needs: []program{mkfsExt4}, version: "uname -r",
