@@ -1,11 +1,43 @@
-// Package volume examines and safely uses the directory under test and its file system. It
-// describes the volume (Inspect), checks that it is usable (CheckTarget, FreeSpace), confines all
-// writes to a marked and locked scratch directory (CreateScratch, Join, Clear), finds JetStream
-// stores that a run would disturb (LiveStores), and controls the page cache (Resident,
-// EvictCache).
+// Package volume examines and safely uses the directory under test and its file system.
 //
 // Functions that take a path block indefinitely on a hung volume, regardless of their context. Call
 // them from a process that can be abandoned.
+//
+// # Describing a volume
+//
+//	inspect       Inspect and InspectMountTable, which combine the files below
+//	mount         the mount table; mountoptions selects the options that a result may contain
+//	device        a block device's properties in sysfs; devicetype names its kind and model
+//	backing       the layers below a mount, such as loop devices and overlays, and their durability
+//	space, pool   FreeSpace, and the quotas and thin pools that limit it
+//	daemons       Daemons: the processes and kernel threads that serve a volume
+//
+// # Checking it before a run
+//
+//	target        CheckTarget: whether the directory is usable
+//	livestore     LiveStores: the JetStream stores that a run would disturb
+//	liveserver    the running nats-servers, which lead to such stores
+//
+// # The scratch directory
+//
+// All writes are confined to a marked and locked directory.
+//
+//	scratch       CreateScratch, Join and Reopen
+//	marker        the directory's name, and the file that identifies its run
+//	lock          the file locks that show that a run is active
+//	process       whether the process that wrote a marker still exists
+//	dirhandle     access through an open handle, because a path can be replaced
+//	identity      DirRef and Identity, which detect such a replacement
+//	leftover      Leftovers: the scratch directories of other runs
+//	cleanup       Clear, and the removal of a directory tree
+//
+// # I/O for the probes
+//
+//	pagecache     Resident, EvictCache and writeback
+//	directwrite   OpenDirect
+//	fdatasync     SyncData
+//
+// Each name above stands for NAME.go and its variants for operating systems, such as NAME_linux.go.
 package volume
 
 import (
