@@ -33,7 +33,8 @@ func TestAdviceDestroysNoData(t *testing.T) {
 		}
 		for node := range ast.Preorder(file) {
 			if s, ok := node.(*ast.BasicLit); ok && s.Kind == token.STRING {
-				if literals++; destructiveCommand.MatchString(s.Value) {
+				literals++
+				if destructiveCommand.MatchString(s.Value) {
 					t.Errorf("%s: %s", path, s.Value)
 				}
 			}

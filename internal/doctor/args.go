@@ -36,7 +36,8 @@ const (
 // AddArgs adds each argument to the options according to its type. It returns a usage error
 // for an argument that does not exist, or that cannot be combined with the others.
 func (o *Options) AddArgs(ctx context.Context, args []string) error {
-	kinds, errs := make([]argKind, len(args)), make([]error, len(args))
+	kinds := make([]argKind, len(args))
+	errs := make([]error, len(args))
 	var workers errgroup.Group
 	workers.SetLimit(16) // concurrent, so that the timeouts of a hung volume do not add up
 	for i, arg := range args {
@@ -83,7 +84,8 @@ var fileName = regexp.MustCompile(`\.(?:log|json|txt|gz|zst|pprof)(?:[.-][\d.-]*
 // addHung records an argument whose volume did not respond. kind is empty if even its type is unknown.
 func (o *Options) addHung(arg string, kind argKind, err error) {
 	source := diagnosis.Store
-	if kind == logArg || kind == "" && fileName.MatchString(arg) {
+	namedLikeFile := kind == "" && fileName.MatchString(arg)
+	if kind == logArg || namedLikeFile {
 		source = diagnosis.Logs
 	} else if o.Store == "" {
 		o.Store = arg // the mount table and the kernel may explain the hang

@@ -40,7 +40,8 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 // run runs the stages in order, so that none measures the load of another. Once a worker stops
 // responding the remaining stages start at once, so that the timeouts of a hung volume overlap.
 func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
-	parts, errs := make([]Evidence, len(stages)), make([]error, len(stages))
+	parts := make([]Evidence, len(stages))
+	errs := make([]error, len(stages))
 	done := make([]chan struct{}, len(stages))
 	for i, collect := range stages {
 		done[i] = make(chan struct{})
@@ -57,7 +58,8 @@ func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
 		}
 	}
 	for i := range stages {
-		if <-done[i]; errs[i] != nil {
+		<-done[i]
+		if errs[i] != nil {
 			return errs[i]
 		}
 		e.merge(&parts[i])
@@ -78,7 +80,8 @@ func (o *Options) correlate(e *Evidence) {
 		return
 	}
 	if varz := e.Servers[0].After.Varz; varz != nil {
-		e.Heaps[0].Name, e.Heaps[0].Resident = e.Servers[0].Name(), varz.Memory
+		e.Heaps[0].Name = e.Servers[0].Name()
+		e.Heaps[0].Resident = varz.Memory
 	}
 }
 
@@ -122,7 +125,8 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 		case <-ctx.Done():
 		}
 		stats, elapsed := sampler.Lap()
-		e.Machine.Device, e.Machine.Interval = stats.Device, elapsed
+		e.Machine.Device = stats.Device
+		e.Machine.Interval = elapsed
 	}
 	e.Machine.Host = hostFacts(ctx, volume.Devices())
 	return nil
@@ -135,7 +139,8 @@ func (o *Options) listStore(ctx context.Context, e *Evidence) error {
 		return nil
 	}
 	var err error
-	if e.Store, err = listStoreInWorker(ctx, o.Store); err != nil {
+	e.Store, err = listStoreInWorker(ctx, o.Store)
+	if err != nil {
 		e.Gaps = append(e.Gaps, newGap(diagnosis.Store, o.Store, err))
 	}
 	return nil

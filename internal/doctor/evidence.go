@@ -42,8 +42,11 @@ func (g Gap) String() string {
 
 // merge adds the evidence that one stage collected to e.
 func (e *Evidence) merge(part *Evidence) {
-	e.Logs, e.Store, e.Machine = cmp.Or(e.Logs, part.Logs), cmp.Or(e.Store, part.Store), cmp.Or(e.Machine, part.Machine)
-	e.Servers, e.Heaps = append(e.Servers, part.Servers...), append(e.Heaps, part.Heaps...)
+	e.Logs = cmp.Or(e.Logs, part.Logs)
+	e.Store = cmp.Or(e.Store, part.Store)
+	e.Machine = cmp.Or(e.Machine, part.Machine)
+	e.Servers = append(e.Servers, part.Servers...)
+	e.Heaps = append(e.Heaps, part.Heaps...)
 	e.Gaps = append(e.Gaps, part.Gaps...)
 }
 
@@ -84,11 +87,18 @@ func (g Gap) analyze() diagnosis.Analysis {
 	f := diagnosis.Finding{Evidence: []string{g.String() + "."}}
 	switch {
 	case g.Hung && g.Source == diagnosis.Store:
-		f.ID, f.Severity, f.Storage, f.Kind = "volume-hung", diagnosis.Failing, diagnosis.Yes, diagnosis.Slow
-		f.Summary, f.Steps = "The volume on {node} does not respond", diagnosis.HungSteps
+		f.ID = "volume-hung"
+		f.Severity = diagnosis.Failing
+		f.Storage = diagnosis.Yes
+		f.Kind = diagnosis.Slow
+		f.Summary = "The volume on {node} does not respond"
+		f.Steps = diagnosis.HungSteps
 	case g.Required:
-		f.ID, f.Severity, f.Storage = "not-examined", diagnosis.Inconclusive, diagnosis.Unknown
-		f.Summary, f.Nodes = "Could not examine {node}", []string{g.Target}
+		f.ID = "not-examined"
+		f.Severity = diagnosis.Inconclusive
+		f.Storage = diagnosis.Unknown
+		f.Summary = "Could not examine {node}"
+		f.Nodes = []string{g.Target}
 		f.Steps = []diagnosis.Step{{Text: "Fix the error above and run this command again."}}
 	default:
 		return diagnosis.Analysis{Source: g.Source, NotChecked: []string{g.String()}}
@@ -113,11 +123,13 @@ func downgradePast(findings, live []diagnosis.Finding, now time.Time) []diagnosi
 		if recent || persists {
 			continue
 		}
-		if f.Severity = min(f.Severity, diagnosis.Warning); degraded || f.Storage == diagnosis.Unknown {
+		f.Severity = min(f.Severity, diagnosis.Warning)
+		if degraded || f.Storage == diagnosis.Unknown {
 			f.Severity = diagnosis.Clear
 		}
 		f.MarkPast()
-		f.Steps, f.Urgent = []diagnosis.Step{diagnosis.ProbeDisk}, ""
+		f.Steps = []diagnosis.Step{diagnosis.ProbeDisk}
+		f.Urgent = ""
 	}
 	return findings
 }

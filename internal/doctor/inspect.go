@@ -47,7 +47,8 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 	switch {
 	case errors.Is(err, errSlow):
 		// Under CPU contention this deadline can precede the idle timeout, so the volume may be hung.
-		vol.Path, vol.Incomplete = cmp.Or(vol.Path, dir), true
+		vol.Path = cmp.Or(vol.Path, dir)
+		vol.Incomplete = true
 		vol.Notes = append(vol.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
 		return vol, nil
 	case errors.Is(err, worker.ErrTimeout) && vol.Path != "":

@@ -28,7 +28,8 @@ func (o *Options) readLogs(ctx context.Context, e *Evidence) error {
 		return nil
 	}
 	analyzer := &logs.Analyzer{Since: o.Since, Until: o.Until}
-	labels, idleTimeout := logLabels(o.Logs), worker.IdleTimeout
+	labels := logLabels(o.Logs)
+	idleTimeout := worker.IdleTimeout
 	accounted := map[string]bool{} // by label
 	for i, name := range o.Logs {
 		before, _ := analyzer.Counts()

@@ -71,7 +71,8 @@ func (a *machineAnalyzer) gaps() (phrases []string, reasons page.Lines) {
 func (a *machineAnalyzer) report(f diagnosis.Finding, format string, args ...any) {
 	i := slices.IndexFunc(a.findings, func(g diagnosis.Finding) bool { return g.ID == f.ID && g.Severity == f.Severity })
 	if i < 0 {
-		i, a.findings = len(a.findings), append(a.findings, f)
+		i = len(a.findings)
+		a.findings = append(a.findings, f)
 	}
 	const maxEvidence = 4
 	if evidence := &a.findings[i].Evidence; len(*evidence) < maxEvidence {

@@ -52,7 +52,8 @@ func checkAnalysis(t *testing.T, a diagnosis.Analysis, want, text string) {
 		}
 		got += " " + f.ID
 	}
-	if got = strings.Join(strings.Fields(got), " "); got != want {
+	got = strings.Join(strings.Fields(got), " ")
+	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	var out strings.Builder

@@ -138,7 +138,9 @@ func (a *machineAnalyzer) checkDevice() {
 		count   uint64
 		seconds float64
 	}{{"read", d.Reads, d.ReadSeconds}, {"write", d.Writes, d.WriteSeconds}, {"cache flush", d.Flushes, d.FlushSeconds}} {
-		slowRequests = slowRequests || r.count >= minDeviceRequests && r.seconds >= cause.DeviceStall
+		if r.count >= minDeviceRequests && r.seconds >= cause.DeviceStall {
+			slowRequests = true
+		}
 		if r.count > 0 {
 			load = append(load, fmt.Sprintf("%s %s (mean of %s)", r.name, page.Seconds(r.seconds), units.Comma(int64(r.count))))
 		}
@@ -146,7 +148,8 @@ func (a *machineAnalyzer) checkDevice() {
 	text := strings.Join(load, ", ")
 	a.overview.Add("I/O", text)
 	const slow = "Device %s: %s (expected: under %s each)."
-	saturated, latency := d.Busy >= cause.DeviceSaturated, max(d.ReadSeconds, d.WriteSeconds, d.FlushSeconds)
+	saturated := d.Busy >= cause.DeviceSaturated
+	latency := max(d.ReadSeconds, d.WriteSeconds, d.FlushSeconds)
 	switch {
 	case saturated && d.Reads+d.Writes+d.Flushes == 0:
 		a.report(volumeHung, "Device %s of %s was at %s and completed no request.", d.Name, a.Volume.Path, text)

@@ -53,7 +53,8 @@ func parseHeapProfile(name string, r io.Reader) (*HeapProfile, error) {
 func fetchHeapProfile(ctx context.Context, u *url.URL) (p *HeapProfile, err error) {
 	ctx, cancel := context.WithTimeout(ctx, heapFetchTimeout)
 	defer cancel()
-	target, query := *u, u.Query()
+	target := *u
+	query := u.Query()
 	if target.Path == "" || target.Path == "/" {
 		target.Path = "/debug/pprof/heap"
 	}
@@ -107,18 +108,25 @@ func (p *HeapProfile) finding() (f diagnosis.Finding, ok bool) {
 	for _, s := range p.Heap.Factors[:min(len(p.Heap.Factors), 2)] {
 		f.Evidence = append(f.Evidence, fmt.Sprintf("%q uses %s (%s) of the %s heap.", s.Title, page.Size(s.Bytes), percentOf(s.Bytes, p.Heap.Bytes), page.Size(p.Heap.Bytes)))
 	}
-	catchup, indirect, half := p.bytesOf(catchupFactors), p.bytesOf(indirectFactors), p.Heap.Bytes/2
+	catchup := p.bytesOf(catchupFactors)
+	indirect := p.bytesOf(indirectFactors)
+	half := p.Heap.Bytes / 2
 	if catchup == 0 { // the send buffers belong to slow clients
 		indirect = p.bytesOf([]string{"consumer-blocks"})
 	}
 	switch {
 	case catchup > half && p.Heap.Bytes >= largeHeap:
-		f.Storage, f.Summary = diagnosis.Yes, "Catch-up buffers use most of the heap of {node}"
+		f.Storage = diagnosis.Yes
+		f.Summary = "Catch-up buffers use most of the heap of {node}"
 	case catchup+indirect > half:
-		f.Storage, f.Summary = diagnosis.Likely, "A catch-up probably uses most of the heap of {node}"
+		f.Storage = diagnosis.Likely
+		f.Summary = "A catch-up probably uses most of the heap of {node}"
 	case p.bytesOf([]string{"raft-entries"}) > half:
-		f.ID, f.Kind, f.Summary = "heap-raft-entries", "", "Unapplied Raft entries fill {node}"
-		f.Severity, f.Storage = diagnosis.Inconclusive, diagnosis.Unknown
+		f.ID = "heap-raft-entries"
+		f.Kind = ""
+		f.Summary = "Unapplied Raft entries fill {node}"
+		f.Severity = diagnosis.Inconclusive
+		f.Storage = diagnosis.Unknown
 		return f, true
 	default:
 		return f, false

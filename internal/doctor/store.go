@@ -118,7 +118,9 @@ func (s *StreamBlocks) addBlocks(dir string, progress func()) error {
 			} else if err != nil {
 				return err
 			}
-			s.Blocks, s.Bytes, s.LargestBlock = s.Blocks+1, s.Bytes+info.Size(), max(s.LargestBlock, info.Size())
+			s.Blocks++
+			s.Bytes += info.Size()
+			s.LargestBlock = max(s.LargestBlock, info.Size())
 		}
 	}
 	return err
@@ -139,7 +141,8 @@ const maxStreamRows = 10
 // analyzeStore returns the tables of a listing. It has no findings.
 func analyzeStore(l *StoreListing) diagnosis.Analysis {
 	shown := min(len(l.Streams), maxStreamRows)
-	largest, rest := streamTable("Largest streams", l.Streams[:shown]), streamTable("Other streams", l.Streams[shown:])
+	largest := streamTable("Largest streams", l.Streams[:shown])
+	rest := streamTable("Other streams", l.Streams[shown:])
 	if len(rest.Rows) > 0 {
 		largest.Rest = "… and " + units.Comma(int64(len(rest.Rows))) + " more, which -v lists"
 	}

@@ -172,7 +172,8 @@ func (f *Finding) MarkPast() {
 
 // Confirm raises the answer of a Likely finding to Yes, and removes "probably" from its summary.
 func (f *Finding) Confirm() {
-	f.Storage, f.Summary = Yes, strings.Replace(f.Summary, " probably", "", 1)
+	f.Storage = Yes
+	f.Summary = strings.Replace(f.Summary, " probably", "", 1)
 }
 
 // blamesStorage reports whether the finding's answer is Yes or Likely.

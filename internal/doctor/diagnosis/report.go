@@ -111,7 +111,8 @@ func (r *Report) rank() {
 			others = append(others, f)
 		}
 	}
-	r.Findings, r.related = slices.Concat([]Finding{primary}, related, others), 1+len(related)
+	r.Findings = slices.Concat([]Finding{primary}, related, others)
+	r.related = 1 + len(related)
 }
 
 // strength orders findings of equal severity by how conclusively they identify the cause.
@@ -136,7 +137,10 @@ func strength(f Finding) int {
 // summarizeFindings derives the answer from the first finding.
 func (r *Report) summarizeFindings() {
 	primary := r.Findings[0]
-	r.Storage, r.Kind, r.Cause, r.Since = primary.Storage, primary.Kind, primary.Cause, primary.Since
+	r.Storage = primary.Storage
+	r.Kind = primary.Kind
+	r.Cause = primary.Cause
+	r.Since = primary.Since
 	for _, f := range r.Findings[:r.related] {
 		sameVerdict := f.Storage == primary.Storage && f.Severity == primary.Severity
 		if sameVerdict && (f.Kind != "" || f.ID == primary.ID) {
@@ -145,7 +149,10 @@ func (r *Report) summarizeFindings() {
 	}
 	r.Nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes)))
 	// A crash or measured CPU contention does not rule out storage while a symptom or storage fault is unexplained.
-	unexplained := func(f Finding) bool { return f.isSymptom() || f.blamesStorage() && f.explainsSymptoms() }
+	unexplained := func(f Finding) bool {
+		storageFault := f.blamesStorage() && f.explainsSymptoms()
+		return f.isSymptom() || storageFault
+	}
 	if primary.Storage == None && slices.ContainsFunc(r.Findings[r.related:], unexplained) {
 		r.Storage = Unknown
 	}
@@ -174,12 +181,15 @@ func (r *Report) summarizeNoFindings() {
 			r.Nodes = append(r.Nodes, n.Name)
 		}
 	}
-	if r.Nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes))); len(r.Nodes) == 0 {
+	r.Nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes)))
+	if len(r.Nodes) == 0 {
 		r.Nodes = []string{r.local.Name}
 	}
 	if len(r.Checked) == 0 {
-		r.Severity, r.Storage = Inconclusive, Unknown
-		r.Headline, r.Steps = r.headline("Nothing could be examined on {node}"), r.expandSteps(r.missingEvidenceSteps(), r.Nodes)
+		r.Severity = Inconclusive
+		r.Storage = Unknown
+		r.Headline = r.headline("Nothing could be examined on {node}")
+		r.Steps = r.expandSteps(r.missingEvidenceSteps(), r.Nodes)
 		return
 	}
 	var warnings int64
@@ -194,7 +204,8 @@ func (r *Report) summarizeNoFindings() {
 		steps = []Step{{"The disk was not measured. To measure it, run on {node}:", ProbeDisk.Command}}
 	}
 	if warnings > 0 {
-		r.Severity, steps = Warning, append(steps, AuditCluster)
+		r.Severity = Warning
+		steps = append(steps, AuditCluster)
 		r.Headline = fmt.Sprintf("No sign of a storage problem on %s. %s.", nodeList(r.Nodes, 4), units.Plural(warnings, "other warning"))
 	}
 	r.Steps = r.expandSteps(steps, r.Nodes)
@@ -227,7 +238,8 @@ func selectEvidence(findings []Finding) []string {
 	evidence := []string{}
 	extra := maxEvidence - len(findings)
 	for _, f := range findings {
-		n := min(len(f.Evidence), 1+max(extra, 0))
+		allowed := 1 + max(extra, 0)
+		n := min(len(f.Evidence), allowed)
 		extra -= n - 1
 		for _, e := range f.Evidence[:n] {
 			if len(evidence) < maxEvidence && !slices.Contains(evidence, e) {
@@ -291,7 +303,10 @@ func (r *Report) expandSteps(steps []Step, nodes []string) []Step {
 	expanded := []Step{}
 	for _, s := range steps {
 		s = Step{r.expand(s.Text, nodes), strings.ReplaceAll(s.Command, StoreDir, escape.ShellJoin(r.storeDir(nodes)))}
-		repeated := slices.ContainsFunc(expanded, func(e Step) bool { return e == s || s.Command != "" && e.Command == s.Command })
+		repeated := slices.ContainsFunc(expanded, func(e Step) bool {
+			sameCommand := s.Command != "" && e.Command == s.Command
+			return e == s || sameCommand
+		})
 		if !repeated && len(expanded) < MaxSteps {
 			expanded = append(expanded, s)
 		}

@@ -67,7 +67,8 @@ type processKey struct {
 // one node must have the same label, and may be added in any order.
 func (a *Analyzer) Source(label string) *Source {
 	if a.buckets == nil {
-		a.buckets, a.step = map[bucketKey]*tally{}, time.Minute
+		a.buckets = map[bucketKey]*tally{}
+		a.step = time.Minute
 	}
 	return &Source{analyzer: a, label: label, segments: map[processKey]*segment{}}
 }
@@ -89,7 +90,8 @@ func (s *Source) Add(e serverlog.Event) {
 	s.last = e.At
 	seg := s.segmentOf(&e)
 	seg.recordServerInfo(&e)
-	outsideWindow := e.At.Before(a.Since) || !a.Until.IsZero() && e.At.After(a.Until)
+	tooLate := !a.Until.IsZero() && e.At.After(a.Until)
+	outsideWindow := e.At.Before(a.Since) || tooLate
 	if !e.At.IsZero() && outsideWindow {
 		return
 	}
@@ -116,11 +118,13 @@ func (s *Source) Add(e serverlog.Event) {
 
 // segmentOf returns the segment that e belongs to. Each start and each new PID begins a new one.
 func (s *Source) segmentOf(e *serverlog.Event) *segment {
-	w, starts := processKey{e.Source, e.PID}, e.Kind == serverlog.Starting
+	w := processKey{e.Source, e.PID}
+	starts := e.Kind == serverlog.Starting
 	if s.current != nil && w == s.process && !starts {
 		return s.current
 	}
-	a, seg := s.analyzer, s.segments[w]
+	a := s.analyzer
+	seg := s.segments[w]
 	if len(a.segments) >= maxSegments {
 		seg = cmp.Or(seg, s.segments[processKey{prefix: w.prefix}], a.segments[maxSegments-1])
 	} else {
@@ -128,9 +132,11 @@ func (s *Source) segmentOf(e *serverlog.Event) *segment {
 			seg = &segment{label: cmp.Or(strings.Clone(podName(e.Source)), s.label), previous: seg}
 			a.segments = append(a.segments, seg)
 		}
-		s.segments[w], s.segments[processKey{prefix: w.prefix}] = seg, seg
+		s.segments[w] = seg
+		s.segments[processKey{prefix: w.prefix}] = seg
 	}
-	s.process, s.current = w, seg
+	s.process = w
+	s.current = seg
 	return seg
 }
 
@@ -222,13 +228,16 @@ const maxStrayLines = 10
 // coverage returns a finding if too little of the input was examined to call it clean.
 func (a *Analyzer) coverage(nodes []*node) []diagnosis.Finding {
 	f := diagnosis.Finding{Severity: diagnosis.Inconclusive, Storage: diagnosis.Unknown, Nodes: nodeNames(nodes)}
+	mostlyForeign := a.foreign > maxStrayLines && 2*a.foreign > a.total
 	switch {
-	case a.total == a.foreign || a.foreign > maxStrayLines && 2*a.foreign > a.total:
-		f.ID, f.Summary = "log-unrecognized", "The log of {node} is mostly unrecognized"
+	case a.total == a.foreign || mostlyForeign:
+		f.ID = "log-unrecognized"
+		f.Summary = "The log of {node} is mostly unrecognized"
 		f.Evidence = []string{fmt.Sprintf("%s of %s are not in a known nats-server format.", units.Comma(a.foreign), units.Plural(a.total, "line"))}
 		f.Steps = []diagnosis.Step{{Text: "Pass the server's own log, without the lines of other programs.", Command: "storebench doctor nats-server.log"}}
 	case a.selected == 0:
-		f.ID, f.Summary = "log-out-of-range", "No line of {node} is in range"
+		f.ID = "log-out-of-range"
+		f.Summary = "No line of {node} is in range"
 		f.Evidence = []string{fmt.Sprintf("The log has %s, none of them between --since and --until.", units.Plural(a.total, "line"))}
 		f.Steps = []diagnosis.Step{{Text: "Widen or omit --since and --until. Log times without a zone are read as UTC."}}
 	default:

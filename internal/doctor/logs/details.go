@@ -17,10 +17,12 @@ func details(observations []observation, step time.Duration) []page.Part {
 	totals := map[signal]*total{}
 	for _, o := range observations {
 		if totals[o.signal] == nil {
-			signals, totals[o.signal] = append(signals, o.signal), &total{}
+			signals = append(signals, o.signal)
+			totals[o.signal] = &total{}
 		}
 		t := totals[o.signal]
-		if t.merge(o.tally); !slices.Contains(t.nodes, o.node) {
+		t.merge(o.tally)
+		if !slices.Contains(t.nodes, o.node) {
 			t.nodes = append(t.nodes, o.node)
 		}
 		first, last = earliest(first, o.first), latest(last, o.first)

@@ -49,7 +49,12 @@ var errorRules = []errorRule{
 	{[]signal{orphaned}, storageFinding("orphans-deleted", diagnosis.Likely, diagnosis.Damaged, "{node} deleted streams as orphans",
 		"The cluster's metadata did not list them. A stream that was deleted while this server was down looks the same."),
 		func(_ *incident, _ *total, f *diagnosis.Finding) bool {
-			f.Urgent, f.Steps = diagnosis.OrphanWarning, []diagnosis.Step{{Text: "Copy the store of every server before any restart.", Command: diagnosis.CopyStore.Command}, diagnosis.QueryServers, diagnosis.RestoreData}
+			f.Urgent = diagnosis.OrphanWarning
+			f.Steps = []diagnosis.Step{
+				{Text: "Copy the store of every server before any restart.", Command: diagnosis.CopyStore.Command},
+				diagnosis.QueryServers,
+				diagnosis.RestoreData,
+			}
 			return true
 		}},
 	{faults(serverlog.IOFailure), storageFinding("io-error", diagnosis.Yes, diagnosis.IOError, "The volume of {node} returns I/O errors"), nil},
@@ -65,7 +70,8 @@ var errorRules = []errorRule{
 	{faults(serverlog.Permission), storageFinding("permission", diagnosis.Yes, diagnosis.Permission, "The store of {node} is not accessible"),
 		func(_ *incident, t *total, f *diagnosis.Finding) bool {
 			if strings.Contains(t.example, "is not writable") {
-				f.Storage, f.Evidence = diagnosis.Likely, []string{"The server also logs this for a full or read-only volume."}
+				f.Storage = diagnosis.Likely
+				f.Evidence = []string{"The server also logs this for a full or read-only volume."}
 			} else if t.mayDeleteMeta() && !containsAny(t.example, "storage directory", "Can't start") {
 				f.Urgent = diagnosis.LostMetaWarning
 			}
@@ -99,12 +105,16 @@ var errorRules = []errorRule{
 	{[]signal{crashed}, nonStorageFinding("crash", "{node} crashed or was killed", diagnosis.CheckExit),
 		func(in *incident, t *total, f *diagnosis.Finding) bool {
 			if slices.Contains(t.subjects, "oom-kill") {
-				f.Summary, f.Steps = "{node} ran out of memory", []diagnosis.Step{diagnosis.RaiseMemory, diagnosis.ProfileHeap}
+				f.Summary = "{node} ran out of memory"
+				f.Steps = []diagnosis.Step{diagnosis.RaiseMemory, diagnosis.ProfileHeap}
 			} else if strings.Contains(t.example, "thread exhaustion") {
-				f.Storage, f.Summary, f.Steps = diagnosis.Unknown, "{node} ran out of threads", nil
+				f.Storage = diagnosis.Unknown
+				f.Summary = "{node} ran out of threads"
+				f.Steps = nil
 				f.Evidence = []string{"Each blocked system call occupies a thread, so a hung volume can cause this."}
 			} else if containsAny(t.example, "panic: ", "fatal error: ", "nats-io/") {
-				f.Summary, f.Steps = "{node} crashed", []diagnosis.Step{{Text: "Upgrade nats-server, or report the stack trace to its maintainers."}}
+				f.Summary = "{node} crashed"
+				f.Steps = []diagnosis.Step{{Text: "Upgrade nats-server, or report the stack trace to its maintainers."}}
 			}
 			return true
 		}},
@@ -115,7 +125,8 @@ var errorRules = []errorRule{
 		Evidence: []string{"The M in its name marks a group whose log is in memory, not on the volume."}, Steps: []diagnosis.Step{diagnosis.ReduceLoad, diagnosis.CheckPeers}},
 		func(_ *incident, t *total, f *diagnosis.Finding) bool {
 			if strings.Contains(t.example, "Critical write error") { // the group stops
-				f.Severity, f.Steps = diagnosis.Failing, []diagnosis.Step{diagnosis.CheckPeers, diagnosis.Restart}
+				f.Severity = diagnosis.Failing
+				f.Steps = []diagnosis.Step{diagnosis.CheckPeers, diagnosis.Restart}
 			}
 			return true
 		}},
@@ -221,10 +232,14 @@ func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
 	oneGroup := t.count == in.count(raftFileMissing) && len(t.subjects) == 1
 	switch {
 	case slices.ContainsFunc(t.nodes, func(n *node) bool { return n.temporary }):
-		f.Kind, f.Summary = diagnosis.NotPersistent, "Files have disappeared from the temporary store of {node}"
+		f.Kind = diagnosis.NotPersistent
+		f.Summary = "Files have disappeared from the temporary store of {node}"
 		f.Evidence = []string{"The store is in a temporary directory, which the operating system cleans up periodically."}
 	case oneGroup && in.count(replicaReset) > 0:
-		f.Severity, f.Storage, f.Kind, f.Summary = diagnosis.Inconclusive, diagnosis.Unknown, "", "A Raft group's files vanished on {node}"
+		f.Severity = diagnosis.Inconclusive
+		f.Storage = diagnosis.Unknown
+		f.Kind = ""
+		f.Summary = "A Raft group's files vanished on {node}"
 		f.Evidence = []string{"Only one group is affected, and the server itself had just reset it."}
 	case oneGroup:
 		f.Storage = diagnosis.Likely
@@ -237,7 +252,10 @@ func refineMissing(in *incident, t *total, f *diagnosis.Finding) bool {
 // discards it if a more specific fault was logged.
 func refineWriteFailure(in *incident, t *total, f *diagnosis.Finding) bool {
 	if containsAny(t.example, "invalid argument", "not supported", "not implemented", "bad file descriptor", "short write", "timed out", "ncorrect", "temporarily unavailable", "resource busy", "interrupted system") {
-		f.Storage, f.Kind, f.Summary, f.Steps = diagnosis.Likely, diagnosis.IOError, "The file system of {node} probably rejects writes", nil
+		f.Storage = diagnosis.Likely
+		f.Kind = diagnosis.IOError
+		f.Summary = "The file system of {node} probably rejects writes"
+		f.Steps = nil
 	}
 	return unlessExplained(in, t, f)
 }

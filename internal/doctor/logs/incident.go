@@ -30,7 +30,8 @@ type observation struct {
 func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []observation {
 	unhealthy := map[*run]bool{}
 	for key, t := range a.buckets {
-		if n := nodeOf[key.segment]; key.signal == healthFailed {
+		if key.signal == healthFailed {
+			n := nodeOf[key.segment]
 			unhealthy[n.runs[n.runIndex(t.first, key.segment)]] = true
 		}
 	}
@@ -129,7 +130,8 @@ type incident struct {
 func splitIncidents(nodes []*node, observations []observation) (incidents []*incident) {
 	var end time.Time
 	for _, o := range observations {
-		if incidents == nil || !end.IsZero() && o.first.Add(-o.took).Sub(end) > incidentGap {
+		afterGap := !end.IsZero() && o.first.Add(-o.took).Sub(end) > incidentGap
+		if incidents == nil || afterGap {
 			incidents = append(incidents, &incident{nodes, map[*node]map[signal]*tally{}})
 		}
 		incidents[len(incidents)-1].add(o)
@@ -160,7 +162,8 @@ func (in *incident) sum(signals ...signal) *total { return in.sumOn(in.nodes, si
 func (in *incident) sumOn(nodes []*node, signals ...signal) *total {
 	sum := &total{}
 	for _, n := range nodes {
-		before, tallies := sum.count, in.tallies[n]
+		before := sum.count
+		tallies := in.tallies[n]
 		for i := 0; tallies != nil && i < len(signals); i++ {
 			if t := tallies[signals[i]]; t != nil {
 				sum.merge(t)
@@ -183,7 +186,9 @@ func (in *incident) nodesWhere(sig signal, match func(*node, *tally) bool) []*no
 
 // apply completes f with the nodes and the period of t, and appends the non-empty evidence.
 func (t *total) apply(f diagnosis.Finding, evidence ...string) diagnosis.Finding {
-	f.Nodes, f.Since, f.Until = nodeNames(t.nodes), t.first, t.last
+	f.Nodes = nodeNames(t.nodes)
+	f.Since = t.first
+	f.Until = t.last
 	f.Evidence = slices.DeleteFunc(slices.Concat(evidence, f.Evidence), func(e string) bool { return e == "" })
 	f.Evidence = f.Evidence[:min(len(f.Evidence), maxEvidence)]
 	return f

@@ -49,7 +49,8 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 	hadMeta := false
 	for i, r := range n.runs {
 		var f diagnosis.Finding
-		fresh, restored := r.seen[serverlog.Bootstrapping], r.seen[serverlog.StreamRestored]
+		fresh := r.seen[serverlog.Bootstrapping]
+		restored := r.seen[serverlog.StreamRestored]
 		hadStreams := i > 0 && n.runs[i-1].seen[serverlog.StreamRestored]
 		readyStandalone := !r.clustered() && r.seen[serverlog.StoreDirectory] && r.seen[serverlog.Ready]
 		switch {
@@ -64,18 +65,23 @@ func (n *node) lostState(cluster []*node) *diagnosis.Finding {
 		case fresh && hadMeta:
 			f = storageFinding("store-emptied", diagnosis.Yes, diagnosis.NotPersistent, "{node} restarted with an empty store",
 				fmt.Sprintf("%s found no JetStream state%s, although it had some at an earlier start.", n.name, formatAt(r.start)))
-			f.Urgent, f.Steps = diagnosis.LostMetaWarning, emptyStoreSteps
+			f.Urgent = diagnosis.LostMetaWarning
+			f.Steps = emptyStoreSteps
 		case fresh && slices.ContainsFunc(cluster, func(peer *node) bool { return peer != n && peer.wasEstablished(r.start) }):
 			f = storageFinding("store-empty", diagnosis.Likely, diagnosis.NotPersistent, "{node} joined with an empty store",
 				fmt.Sprintf("%s found no JetStream state%s, while other servers had theirs. This is normal only for a new server.", n.name, formatAt(r.start)))
-			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
+			f.Severity = diagnosis.Warning
+			f.Steps = emptyStoreSteps
 		case hadStreams && !restored && readyStandalone:
 			f = storageFinding("streams-gone", diagnosis.Likely, diagnosis.NotPersistent, "{node} probably restarted without its streams",
 				fmt.Sprintf("The log of %s shows no restored stream%s, but does at the previous start. This is normal if all were deleted, or the log is filtered.", n.name, formatAt(r.start)))
-			f.Severity, f.Steps = diagnosis.Warning, emptyStoreSteps
+			f.Severity = diagnosis.Warning
+			f.Steps = emptyStoreSteps
 		}
 		if f.ID != "" && (found == nil || f.Severity >= found.Severity) {
-			f.Since, f.Until, found = r.start, r.start, &f
+			f.Since = r.start
+			f.Until = r.start
+			found = &f
 		}
 		hadMeta = hadMeta || r.clustered()
 	}
@@ -111,9 +117,11 @@ func (n *node) catchupKills(observations []observation) *diagnosis.Finding {
 		}
 	}
 	for i, r := range slices.Backward(n.runs) {
-		catchup, unfinished := backlogs.lastBeforeKill(r), false
+		catchup := backlogs.lastBeforeKill(r)
+		unfinished := false
 		if o := ownCatchups.lastBeforeKill(r); o != nil {
-			running := o.signal == catchingUp || o.signal == catchupFail && strings.HasPrefix(o.example, "Catchup for")
+			catchupFailed := o.signal == catchupFail && strings.HasPrefix(o.example, "Catchup for")
+			running := o.signal == catchingUp || catchupFailed
 			unfinished = running && r.end.Sub(o.last) <= incidentGap
 		}
 		repeated := i+1 < len(n.runs) && n.runs[i+1].killed() && n.runs[i+1].end.Sub(r.end) <= loopWindow
@@ -141,7 +149,8 @@ func (h *history) add(o observation) {
 	if len(h.reach) > 0 {
 		reach = latest(reach, h.reach[len(h.reach)-1])
 	}
-	h.observations, h.reach = append(h.observations, o), append(h.reach, reach)
+	h.observations = append(h.observations, o)
+	h.reach = append(h.reach, reach)
 }
 
 // lastBeforeKill returns the last observation during which r was killed, or nil.
@@ -195,7 +204,8 @@ func (n *node) restarts(observations []observation) *diagnosis.Finding {
 		f.Since, f.Until = killed.end, killed.end
 		f.Evidence = []string{fmt.Sprintf("%s started%s. Its previous process was killed, unless the log is filtered.", n.name, formatAt(killed.end))}
 		if killed.interruptedRecovery() {
-			f.Storage, f.Summary = diagnosis.Unknown, "{node} restarted, possibly during stream recovery"
+			f.Storage = diagnosis.Unknown
+			f.Summary = "{node} restarted, possibly during stream recovery"
 		} else if !slices.ContainsFunc(observations, func(o observation) bool {
 			return o.signal.handledByRules() && o.first.Sub(killed.end).Abs() <= startupGrace
 		}) {
@@ -217,7 +227,8 @@ func (r *run) interruptedRecovery() bool {
 // incompleteStart reports a log that ends during startup.
 func (n *node) incompleteStart() *diagnosis.Finding {
 	r := n.runs[len(n.runs)-1]
-	starting := r.segment != nil && !r.segment.warned || r.interruptedRecovery()
+	noWarnings := r.segment != nil && !r.segment.warned
+	starting := noWarnings || r.interruptedRecovery()
 	started := r.seen[serverlog.Ready] || r.seen[serverlog.MetaLeader]
 	ended := r.stopped() || r.failed()
 	if !starting || started || ended {

@@ -54,7 +54,8 @@ func isTransition(kind serverlog.Kind) bool {
 // addTransition stores the lifecycle event e, unless it is a repetition, and reports whether it did.
 func (s *segment) addTransition(e *serverlog.Event) bool {
 	if e.Kind == serverlog.Starting {
-		s.started, s.stopped = e.At, time.Time{}
+		s.started = e.At
+		s.stopped = time.Time{}
 	} else if e.Kind == serverlog.ShuttingDown && s.stopped.IsZero() {
 		s.stopped = e.At
 	}
@@ -81,7 +82,8 @@ func (s *segment) recordServerInfo(e *serverlog.Event) {
 	case serverlog.Starting, serverlog.Ready:
 		s.active = true
 	case serverlog.RouteCreated:
-		s.active, s.dialing = true, false
+		s.active = true
+		s.dialing = false
 	case serverlog.ServerName:
 		if len(e.Subject) != serverIDLength {
 			s.name = truncate(e.Subject)
@@ -165,13 +167,17 @@ func buildNodes(segments []*segment) ([]*node, map[*segment]*node) {
 			labelNames[s.label] = s.label
 		}
 	}
-	byName, nodeOf, transitions := map[string]*node{}, map[*segment]*node{}, map[*node][]transition{}
+	byName := map[string]*node{}
+	nodeOf := map[*segment]*node{}
+	transitions := map[*node][]transition{}
 	for _, s := range segments {
 		name := cmp.Or(s.name, labelNames[s.label], s.label)
 		n := cmp.Or(byName[name], &node{name: name})
-		byName[name], nodeOf[s] = n, n
+		byName[name] = n
+		nodeOf[s] = n
 		if s.storeDir != "" || s.temporary {
-			n.storeDir, n.temporary = s.storeDir, s.temporary || diagnosis.IsTemporary(s.storeDir)
+			n.storeDir = s.storeDir
+			n.temporary = s.temporary || diagnosis.IsTemporary(s.storeDir)
 		}
 		n.version = cmp.Or(s.version, n.version)
 		n.first, n.last = earliest(n.first, s.first), latest(n.last, s.last)
@@ -208,17 +214,20 @@ func (n *node) buildRuns(transitions []transition) {
 			}
 		case serverlog.MetaLeaderNone:
 			if !r.waiting && !r.stopped() {
-				r.leaderLost, r.waiting = t.at, true
+				r.leaderLost = t.at
+				r.waiting = true
 			}
 		case serverlog.MetaLeader:
 			if r.waiting && r.end.IsZero() && t.at.Sub(r.leaderLost) > electionTime {
 				r.leaderless = append(r.leaderless, [2]time.Time{r.leaderLost, t.at})
 			}
-			r.leaderAt, r.waiting = t.at, false
+			r.leaderAt = t.at
+			r.waiting = false
 		case serverlog.OutOfResources:
 			r.waiting = false
 		case serverlog.ShuttingDown, serverlog.Died, serverlog.Panic, serverlog.UnitFailed:
-			r.end, r.oom = cmp.Or(r.end, t.at), r.oom || t.oom
+			r.end = cmp.Or(r.end, t.at)
+			r.oom = r.oom || t.oom
 		}
 		r.seen[t.kind] = true
 	}

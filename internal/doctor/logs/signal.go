@@ -171,7 +171,8 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 	case serverlog.RestoreFailed, serverlog.StoreError, serverlog.HealthcheckFailed, serverlog.Died:
 		return classifyFailure(e)
 	case serverlog.Panic:
-		s.panicked, s.inStack = true, false
+		s.panicked = true
+		s.inStack = false
 	case serverlog.Stack:
 		if strings.HasPrefix(e.Text, "goroutine ") {
 			s.inLongSyscall = longSyscall.MatchString(e.Text)
@@ -182,7 +183,8 @@ func (s *segment) signalOf(e *serverlog.Event) signal {
 		if e.Subject == "" || s.inStack {
 			break
 		}
-		if s.inStack = true; decoderFrame.MatchString(e.Subject) {
+		s.inStack = true
+		if decoderFrame.MatchString(e.Subject) {
 			return crashedOnFile
 		} else if !s.panicked { // an excerpt without the first line
 			return crashed
@@ -328,9 +330,12 @@ func (t *tally) merge(o *tally) {
 		return
 	}
 	if t.prefers(o) {
-		t.example, t.took, t.bytes = o.example, o.took, o.bytes
+		t.example = o.example
+		t.took = o.took
+		t.bytes = o.bytes
 	}
-	t.peak, t.began = max(t.peak, o.peak), earliest(t.began, o.began)
+	t.peak = max(t.peak, o.peak)
+	t.began = earliest(t.began, o.began)
 	t.count += o.count
 	t.first, t.last = earliest(t.first, o.first), latest(t.last, o.last)
 	for _, s := range o.subjects {

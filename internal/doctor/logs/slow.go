@@ -35,7 +35,8 @@ var (
 
 // cpuStarved reports whether the slow lines have the pattern of CPU contention or a paused process.
 func (in *incident) cpuStarved() bool {
-	cpu, disk := in.count(cpuWaits...), in.count(usageWait, createWait, raftWait)
+	cpu := in.count(cpuWaits...)
+	disk := in.count(usageWait, createWait, raftWait)
 	mostlyCPU := cpu >= minWaits && cpu > 2*disk
 	onlyEncoding := in.count(metaEncode) > 0 && disk == 0
 	return (mostlyCPU || onlyEncoding) && !in.blockedByClients()
@@ -44,7 +45,8 @@ func (in *incident) cpuStarved() bool {
 // blockedByClients reports whether all slow lines are read loops that waited for a slow client
 // until write_deadline (flushClients in nats-server).
 func (in *incident) blockedByClients() bool {
-	deadline, loops := in.sum(slowClient).took, in.sum(clientLoop, routeLoop)
+	deadline := in.sum(slowClient).took
+	loops := in.sum(clientLoop, routeLoop)
 	matchesDeadline := loops.took >= deadline && loops.took <= deadline+deadline/5
 	return deadline > 0 && loops.count == in.count(allWaits...) && matchesDeadline
 }
@@ -52,7 +54,8 @@ func (in *incident) blockedByClients() bool {
 // lockContended reports whether the JetStream lock was repeatedly held for seconds. A slow create request
 // alone is not enough, because it can be expensive in itself.
 func (in *incident) lockContended() bool {
-	blocked := in.count(usageWait) > 0 || in.count(createWait) > 0 && in.count(noQuorum) > 0
+	createWithoutQuorum := in.count(createWait) > 0 && in.count(noQuorum) > 0
+	blocked := in.count(usageWait) > 0 || createWithoutQuorum
 	return blocked && in.count(usageWait, createWait, requestWait, routeLoop) >= minWaits && in.count(diskWaits...) > in.count(cpuWaits...)
 }
 
@@ -64,14 +67,19 @@ func (in *incident) stuckReplicas() []*node {
 	}
 	return in.nodesWhere(acksAhead, func(n *node, t *tally) bool {
 		r := n.runs[n.runIndex(t.first, nil)]
-		return t.span() >= minAcksAhead && (!r.seen[serverlog.Recovering] || t.first.Sub(r.start) > incidentGap)
+		catchingUpAfterRestart := r.seen[serverlog.Recovering] && t.first.Sub(r.start) <= incidentGap
+		return t.span() >= minAcksAhead && !catchingUpAfterRestart
 	})
 }
 
 // slowStorage returns a finding if there is direct or indirect evidence of slow writes.
 func (in *incident) slowStorage() []diagnosis.Finding {
-	state, lock, snapshot := in.sum(stateWrite), in.sum(storeLock), in.sum(metaSnapshot, metaLockWait)
-	stuck, contended, starved := in.sumOn(in.stuckReplicas(), acksAhead), in.lockContended(), in.cpuStarved()
+	state := in.sum(stateWrite)
+	lock := in.sum(storeLock)
+	snapshot := in.sum(metaSnapshot, metaLockWait)
+	stuck := in.sumOn(in.stuckReplicas(), acksAhead)
+	contended := in.lockContended()
+	starved := in.cpuStarved()
 	if starved && (snapshot.took < longSnapshot || snapshot.took <= in.sum(cpuWaits...).took) {
 		snapshot = &total{} // a snapshot is also slow under CPU contention, but no slower than everything else
 	}

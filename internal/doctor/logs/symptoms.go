@@ -76,9 +76,11 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 		}
 		if evidence := rule.evidence(in, t); evidence != "" {
 			f := t.apply(symptom(rule.id, rule.summary), evidence)
-			longOutage := t.took >= lastingOutage || t.count >= minWaits && t.span() >= lastingOutage
+			recurring := t.count >= minWaits && t.span() >= lastingOutage
+			longOutage := t.took >= lastingOutage || recurring
 			if rule.lasting && longOutage {
-				f.Severity, worst = diagnosis.Failing, diagnosis.Failing
+				f.Severity = diagnosis.Failing
+				worst = diagnosis.Failing
 			}
 			findings = append(findings, f)
 		}
@@ -105,7 +107,8 @@ func (in *incident) symptoms() (findings []diagnosis.Finding) {
 // lostRoutes returns a finding if routes stalled or broke. A server whose disk hangs stops reading its
 // routes, so only a stall in both directions suggests the network.
 func (in *incident) lostRoutes() []diagnosis.Finding {
-	t, stalled := in.sum(routeStalled, routeReset), in.sum(routeStalled)
+	t := in.sum(routeStalled, routeReset)
+	stalled := in.sum(routeStalled)
 	if t.count == 0 {
 		return nil
 	}
@@ -115,7 +118,8 @@ func (in *incident) lostRoutes() []diagnosis.Finding {
 	allPeersStalled := len(stalled.subjects) > 0 && !slices.ContainsFunc(stalled.subjects, func(peer string) bool { return !hasStalled(peer) })
 	switch {
 	case len(stalled.nodes) > 1 && allPeersStalled && in.count(allWaits...) == 0:
-		f.Cause, note = diagnosis.Network, "Routes stalled in both directions and the logs show no slow processing, which suggests the network."
+		f.Cause = diagnosis.Network
+		note = "Routes stalled in both directions and the logs show no slow processing, which suggests the network."
 	case len(in.nodes) == 1:
 		f.Steps = []diagnosis.Step{{Text: "Add the log of " + cmp.Or(page.JoinNames(t.subjects), "each peer") + ": its disk may have stalled.", Command: diagnosis.ReadAllLogs.Command}}
 	}

@@ -52,7 +52,8 @@ func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 		}
 		notice = true
 	case serverlog.RouteDialFailed:
-		notice, seg.dialing = e.Count < maxRoutineDials, seg.stopped.IsZero()
+		notice = e.Count < maxRoutineDials
+		seg.dialing = seg.stopped.IsZero()
 	case serverlog.TemporaryStore, serverlog.Stack:
 		return
 	default:
@@ -72,7 +73,8 @@ func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 	entry := g.byPattern[string(g.key)]
 	if entry == nil && len(g.byPattern) >= maxGroups {
 		g.key = g.key[:0]
-		if entry = g.byPattern[""]; entry == nil {
+		entry = g.byPattern[""]
+		if entry == nil {
 			entry = &group{WarningGroup: diagnosis.WarningGroup{Example: "(further patterns)"}}
 			g.byPattern[""] = entry
 		}
@@ -97,7 +99,8 @@ func (g *warningGroups) add(seg *segment, e *serverlog.Event) {
 // appendPattern appends the words of text that do not vary between occurrences. It omits quoted and
 // bracketed names, and words with a digit, such as addresses and IDs.
 func appendPattern(key []byte, text string) []byte {
-	word, variable := 0, false // start of the current word in key
+	word := 0 // start of the current word in key
+	variable := false
 	for i := 0; i <= len(text) && word < maxPattern; i++ {
 		c := byte(' ')
 		if i < len(text) {
@@ -111,7 +114,8 @@ func appendPattern(key []byte, text string) []byte {
 			} else if len(key) > word {
 				key = append(key, ' ')
 			}
-			word, variable = len(key), false
+			word = len(key)
+			variable = false
 		case c >= '0' && c <= '9':
 			variable = true
 		case len(key) == word && opensQuote:

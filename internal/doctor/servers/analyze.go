@@ -50,7 +50,8 @@ func Analyze(samples []Sample, now time.Time) diagnosis.Analysis {
 func (s *server) node() diagnosis.Node {
 	n := diagnosis.Node{Name: s.label}
 	if v := s.varz(); v != nil {
-		if n.Version = v.Version; v.JetStream.Config != nil {
+		n.Version = v.Version
+		if v.JetStream.Config != nil {
 			n.StoreDir = diagnosis.StoreDirOf(v.JetStream.Config.StoreDir)
 		}
 	}
@@ -71,7 +72,8 @@ func (r rule) evaluate(c *cluster) diagnosis.Finding {
 			continue
 		}
 		if disruption := r.failingIf.run(s); disruption != nil {
-			f.Severity, found = diagnosis.Failing, append(found, disruption...)
+			f.Severity = diagnosis.Failing
+			found = append(found, disruption...)
 			if f.Storage == diagnosis.None { // a slow disk causes the same disruption
 				f.Storage = diagnosis.Unknown
 			}
@@ -79,7 +81,8 @@ func (r rule) evaluate(c *cluster) diagnosis.Finding {
 		if r.certainIf.run(s) != nil {
 			f.Confirm()
 		}
-		matched, evidence = append(matched, s), append(evidence, append(found, r.supporting.run(s)...))
+		matched = append(matched, s)
+		evidence = append(evidence, append(found, r.supporting.run(s)...))
 	}
 	for _, s := range matched { // after the loop, because checks consult the state of peers
 		f.Nodes = append(f.Nodes, s.label)
@@ -113,7 +116,10 @@ func serverTable(all []*server) page.Part {
 		}
 		row := []string{s.label, unknownCell, unknownCell, unknownCell, unknownCell, response, unknownCell}
 		if v := s.varz(); v != nil {
-			row[1], row[2], row[3], row[4] = v.Version, page.Duration(v.Now.Sub(v.Start).Round(time.Second)), percent(v.CPU/100), page.Size(v.Memory)
+			row[1] = v.Version
+			row[2] = page.Duration(v.Now.Sub(v.Start).Round(time.Second))
+			row[3] = percent(v.CPU / 100)
+			row[4] = page.Size(v.Memory)
 		}
 		if _, lag := s.lag(); lag.groups > 0 {
 			row[6] = units.Comma(int64(lag.entries))

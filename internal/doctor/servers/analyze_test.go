@@ -80,7 +80,8 @@ func checkOutcome(t *testing.T, samples []Sample, want string) *diagnosis.Report
 	if len(r.Findings) > 0 {
 		got += " " + r.Findings[0].ID + " " + strings.Join(r.Nodes, " ")
 	}
-	if got = strings.Join(strings.Fields(got), " "); got != want {
+	got = strings.Join(strings.Fields(got), " ")
+	if got != want {
 		t.Errorf("got %q, want %q: %q", got, want, r.Evidence)
 	}
 	return r

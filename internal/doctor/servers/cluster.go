@@ -59,13 +59,16 @@ func groupByCluster(samples []Sample) (all []*server, clusters []*cluster) {
 		if s.cluster == nil {
 			s.cluster = clusterByRoutes(s, all)
 		}
-		if s.cluster.servers = append(s.cluster.servers, s); len(s.cluster.servers) == 1 {
+		s.cluster.servers = append(s.cluster.servers, s)
+		if len(s.cluster.servers) == 1 {
 			clusters = append(clusters, s.cluster)
 		}
 	}
 	for _, s := range all {
 		s.peers = slices.DeleteFunc(slices.Clone(s.cluster.servers), func(o *server) bool { return o == s })
-		if s.label = s.name; s.cluster.name != "" && slices.ContainsFunc(all, func(o *server) bool { return o.name == s.name && o.cluster != s.cluster }) {
+		s.label = s.name
+		sameNameElsewhere := func(o *server) bool { return o.name == s.name && o.cluster != s.cluster }
+		if s.cluster.name != "" && slices.ContainsFunc(all, sameNameElsewhere) {
 			s.label = s.cluster.name + "/" + s.name
 		} else if v := s.varz(); v != nil && v.Name == v.ID && s.After.Server != "" { // no server_name
 			s.label = s.After.Server

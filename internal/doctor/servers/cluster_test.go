@@ -60,7 +60,9 @@ func TestReplicas(t *testing.T) {
 	sliding := func(retention string, older, missingFirst, gap uint64) mutation {
 		return func(server string, i uint64, _ *monitor.Snapshot, s *monitor.Stream) {
 			at := 1000 + 50*i + uint64(server[1]-'0')
-			if s.Config.Retention, s.State = retention, state(500, at+1, at+500); server == "n2" {
+			s.Config.Retention = retention
+			s.State = state(500, at+1, at+500)
+			if server == "n2" {
 				s.State.First, s.State.Messages = s.State.First+missingFirst-older, 500+older-missingFirst-gap
 			}
 		}

@@ -81,7 +81,8 @@ func (s Sample) endpointFailures() (failures []Failure) {
 	for _, t := range slices.Concat(s.After.Timings, s.Before.Timings) {
 		endpoint, _, _ := strings.Cut(t.Endpoint, " ") // without the account
 		// raftz does not exist before 2.10.18, or without Raft groups.
-		essential := slices.Contains([]string{"varz", "jsz", "healthz"}, endpoint) || endpoint == "raftz" && t.Error != monitor.ErrNoEndpoint.Error()
+		hasRaftz := endpoint == "raftz" && t.Error != monitor.ErrNoEndpoint.Error()
+		essential := slices.Contains([]string{"varz", "jsz", "healthz"}, endpoint) || hasRaftz
 		failed := t.Error != "" && !t.Hung
 		if f := (Failure{"/" + endpoint + " of " + s.Name(), t.Error, true}); essential && failed && !slices.Contains(failures, f) {
 			failures = append(failures, f)

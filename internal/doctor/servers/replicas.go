@@ -28,7 +28,8 @@ func streamReplicas(s Sample) map[string]replica {
 	if s.Before.Jsz == nil || s.After.Jsz == nil {
 		return nil
 	}
-	before, replicas := streamsByName(s.Before.Jsz), map[string]replica{}
+	before := streamsByName(s.Before.Jsz)
+	replicas := map[string]replica{}
 	for name, stream := range streamsByName(s.After.Jsz) {
 		if b := before[name]; b != nil && b.Created.Equal(stream.Created) {
 			replicas[name] = replica{stream, b}
@@ -83,7 +84,8 @@ func missingMessages(s *server, name string, r replica) string {
 		}
 		fewer := r.hasFewer(other, s.After.Jsz.Now)
 		justFilled := r.before.State.Messages == 0 && other.before.State.Messages > 0
-		stable := (deletedCount(r.Stream) == deletedCount(r.before) || justFilled) && deletedCount(other.Stream) == deletedCount(other.before)
+		otherStable := deletedCount(other.Stream) == deletedCount(other.before)
+		stable := otherStable && (deletedCount(r.Stream) == deletedCount(r.before) || justFilled)
 		alreadyFewer := deletedCount(r.before) > deletedCount(other.Stream)
 		lostTail := r.endsEarlier(other)
 		settledShort := fewer && stable
@@ -102,7 +104,9 @@ func deletedCount(s *monitor.Stream) uint64 { return s.State.Last - s.State.Mess
 
 // interiorDeletes returns the number of deleted sequences after the first message.
 func interiorDeletes(s *monitor.Stream) uint64 {
-	return deletedCount(s) - min(deletedCount(s), max(s.State.First, 1)-1)
+	deleted := deletedCount(s)
+	beforeFirst := max(s.State.First, 1) - 1
+	return deleted - min(deleted, beforeFirst)
 }
 
 // hasFewer reports whether r has deleted more messages than other, apart from those that expire about now.
@@ -118,7 +122,8 @@ func (r replica) hasStableGap(other replica) bool {
 	n := interiorDeletes(r.Stream)
 	stable := n == interiorDeletes(r.before) && max(r.State.First, other.State.First) <= r.before.State.First+r.before.State.Messages/2
 	onlyHere := n > 0 && interiorDeletes(other.Stream)+interiorDeletes(other.before) == 0
-	unexpected := n > maxTransientGaps || r.Config != nil && r.Config.Retention == "limits"
+	limitsRetention := r.Config != nil && r.Config.Retention == "limits"
+	unexpected := n > maxTransientGaps || limitsRetention
 	return stable && onlyHere && unexpected
 }
 
@@ -164,7 +169,7 @@ func (s *server) isApplying(r replica) bool {
 // stream's leader lacks in the second.
 func consumerAhead(s *server, name string, r replica) string {
 	unreplicated := r.Cluster == nil || r.before.Cluster == nil
-	leads := unreplicated || r.Cluster.Leader == s.name && r.before.Cluster.Leader == s.name
+	leads := unreplicated || (r.Cluster.Leader == s.name && r.before.Cluster.Leader == s.name)
 	for _, c := range r.before.Consumers {
 		// One that has delivered nothing may be waiting for a future start sequence.
 		d := c.Delivered

@@ -70,7 +70,8 @@ func (s *server) routeLoss(peer *server) string {
 	if s.elapsed() < minInterval || local == nil {
 		return ""
 	}
-	receiving, sending := len(local)-count(local, route.receivedNothing), count(remote, route.sent)
+	receiving := len(local) - count(local, route.receivedNothing)
+	sending := count(remote, route.sent)
 	nothingReceived := receiving == 0 && slices.ContainsFunc(local, route.sent)
 	if receiving < sending && (nothingReceived || bytesMissing(local, remote)) {
 		return fmt.Sprintf("Within %s, %s sent data to %s on %s, but %s received data on %d.", page.Duration(s.elapsed()), peer.label, s.label, units.Plural(sending, "route"), s.label, receiving)

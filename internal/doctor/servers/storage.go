@@ -47,8 +47,10 @@ func latencyOf(snap *monitor.Snapshot, endpoints []string) (l latency) {
 		if failed || !slices.Contains(endpoints, t.Endpoint) {
 			continue
 		}
-		if l.max = max(l.max, t.Took); t.Took >= slowResponse {
-			l.slow, l.hung = append(l.slow, "/"+t.Endpoint), l.hung || t.Hung
+		l.max = max(l.max, t.Took)
+		if t.Took >= slowResponse {
+			l.slow = append(l.slow, "/"+t.Endpoint)
+			l.hung = l.hung || t.Hung
 		}
 	}
 	return l

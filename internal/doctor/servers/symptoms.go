@@ -112,7 +112,8 @@ var streamQueue = regexp.MustCompile(`^\[ACC:(.*)\] stream '(.*)' (messages|snap
 func longestQueue(snap *monitor.Snapshot, kind string) (stream string, length int64) {
 	for _, name := range slices.Sorted(maps.Keys(snap.Queues)) {
 		if m, n := streamQueue.FindStringSubmatch(name), int64(snap.Queues[name].Pending); m != nil && m[3] == kind && n > length {
-			stream, length = m[2], n
+			stream = m[2]
+			length = n
 		}
 	}
 	return stream, length
@@ -152,9 +153,11 @@ func pendingEntries(inMemory bool) check {
 		most := int64(manyPending - 1)
 		for _, name := range slices.Sorted(maps.Keys(s.After.Groups)) {
 			g := s.After.Groups[name]
-			n, expected := int64(g.PIndex-min(g.PIndex, g.Applied)), g.CatchingUp || g.Paused
+			n := int64(g.PIndex - min(g.PIndex, g.Applied))
+			expected := g.CatchingUp || g.Paused
 			if n > most && !expected && diagnosis.MemoryGroup.MatchString(name) == inMemory {
-				most, evidence = n, fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are not lost.", s.label, name, units.Comma(n))
+				most = n
+				evidence = fmt.Sprintf("On %s, Raft group %s has %s pending append entries, which are not lost.", s.label, name, units.Comma(n))
 			}
 		}
 		return evidence
@@ -169,10 +172,12 @@ type lag struct {
 }
 
 func (l *lag) add(r monitor.Replica) {
-	if l.groups++; r.Lag >= highLag || r.Active >= maxInactive || r.Offline {
+	l.groups++
+	if r.Lag >= highLag || r.Active >= maxInactive || r.Offline {
 		l.behind++
 	}
-	l.entries, l.inactive = max(l.entries, r.Lag), max(l.inactive, r.Active)
+	l.entries = max(l.entries, r.Lag)
+	l.inactive = max(l.inactive, r.Active)
 }
 
 // describe returns evidence if the named server is behind both in l and in the earlier snapshot.
