@@ -194,7 +194,8 @@ func TestReadConfigNotes(t *testing.T) {
 				t.Fatal(err)
 			}
 			notes := strings.Join(got.Notes, "\n")
-			if got.Notes = nil; tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
+			got.Notes = nil
+			if tt.note == "" && notes != "" || !strings.Contains(notes, tt.note) {
 				t.Errorf("notes = %q, want substring %q", notes, tt.note)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {

@@ -60,7 +60,8 @@ func (l *loader) load(path string) (*block, error) {
 	if err != nil {
 		return nil, unreadableError{err}
 	}
-	if l.bytes += int64(len(data)); l.bytes > maxConfigBytes {
+	l.bytes += int64(len(data))
+	if l.bytes > maxConfigBytes {
 		return nil, fmt.Errorf("%s: the configuration is too large (over %d MB)", filepath.Clean(path), maxConfigBytes>>20)
 	}
 	l.stack = append(l.stack, filepath.Clean(path))
@@ -260,7 +261,8 @@ func (f *fileParser) include(it natsfs.Token) error {
 	if slices.Contains(f.loader.stack, file) {
 		return fmt.Errorf("%s: this file includes itself; remove one of the includes", position)
 	}
-	if f.loader.files++; f.loader.files > maxConfigFiles {
+	f.loader.files++
+	if f.loader.files > maxConfigFiles {
 		return fmt.Errorf("%s: more than %d included files", position, maxConfigFiles)
 	}
 	if f.top().block == nil {
@@ -346,5 +348,6 @@ func formatPosition(file string, line, pos int) string {
 	if line == 1 {
 		pos++
 	}
-	return fmt.Sprintf("%s:%d:%d", filepath.Clean(file), line, min(max(pos, 1), math.MaxInt32))
+	column := max(pos, 1)
+	return fmt.Sprintf("%s:%d:%d", filepath.Clean(file), line, min(column, math.MaxInt32))
 }

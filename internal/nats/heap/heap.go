@@ -64,7 +64,8 @@ func Read(r io.Reader) (*Profile, error) {
 	}
 	var plain io.Reader = in
 	if bytes.Equal(magic, []byte{0x1f, 0x8b}) {
-		if plain, err = gzip.NewReader(in); err != nil {
+		plain, err = gzip.NewReader(in)
+		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrNotHeap, err)
 		}
 	}
@@ -125,7 +126,8 @@ func classify(p *profile.Profile) (*Profile, error) {
 		}
 		var stack []string
 		for _, l := range s.Location {
-			if expanded += sizes[l.ID]; expanded > maxStackBytes {
+			expanded += sizes[l.ID]
+			if expanded > maxStackBytes {
 				return nil, fmt.Errorf("%w: its stacks exceed %d MiB of function names", ErrNotHeap, maxStackBytes>>20)
 			}
 			stack = append(stack, names[l.ID]...)
@@ -143,7 +145,8 @@ func classify(p *profile.Profile) (*Profile, error) {
 		unknown[key].Bytes += bytes
 	}
 	for i, s := range shares {
-		if s.Factor = factors[i]; s.Bytes > 0 {
+		s.Factor = factors[i]
+		if s.Bytes > 0 {
 			out.Factors = append(out.Factors, s)
 		}
 	}

@@ -36,7 +36,8 @@ func ReadStats(r io.Reader) (s Stats, found bool) {
 		}
 		switch name {
 		case "HeapAlloc":
-			s.HeapAlloc, found = n, true
+			s.HeapAlloc = n
+			found = true
 		case "HeapInuse":
 			s.HeapInuse = n
 		case "HeapIdle":

@@ -73,12 +73,16 @@ func (c *Consumers) Start(ctx context.Context, l Layout) error {
 
 // start creates a consumer and starts reading from it.
 func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error {
-	js, receive, config := c.Clients[reader.Index%len(c.Clients)], c.receiver(reader), reader.JetStreamConfig()
-	if config.InactiveThreshold = c.InactiveThreshold; c.Unfiltered {
+	js := c.Clients[reader.Index%len(c.Clients)]
+	receive := c.receiver(reader)
+	config := reader.JetStreamConfig()
+	config.InactiveThreshold = c.InactiveThreshold
+	if c.Unfiltered {
 		config.FilterSubject = ""
 	}
 	if c.From != nil {
-		if config.OptStartSeq = c.From(s, reader); config.OptStartSeq > 0 {
+		config.OptStartSeq = c.From(s, reader)
+		if config.OptStartSeq > 0 {
 			config.DeliverPolicy = jetstream.DeliverByStartSequencePolicy
 		}
 	}
@@ -99,7 +103,9 @@ func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error
 		}
 		return err
 	}
-	config.DeliverSubject, config.FlowControl, config.IdleHeartbeat = js.Conn().NewInbox(), true, 5*time.Second
+	config.DeliverSubject = js.Conn().NewInbox()
+	config.FlowControl = true
+	config.IdleHeartbeat = 5 * time.Second
 	consumer, err := js.CreateOrUpdatePushConsumer(ctx, s.Name, config)
 	if err == nil {
 		_, err = consumer.Consume(receive)
@@ -114,7 +120,8 @@ var transientPullErrors = []error{
 
 // pull fetches batches until Stop. While the consumer has no leader it receives nothing.
 func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageHandler) {
-	size := min(c.PullBatch, cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.PullBatch))
+	maxBatch := cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.PullBatch)
+	size := min(c.PullBatch, maxBatch)
 	for c.reading.Err() == nil {
 		batch, err := consumer.Fetch(size, jetstream.FetchMaxWait(time.Second))
 		if err == nil {

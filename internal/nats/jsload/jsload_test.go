@@ -79,7 +79,8 @@ func TestDeliveries(t *testing.T) {
 					_, err := p.Publish(group, n)
 					must(err)
 				}
-				if due += want; p.Deliveries(group) != int64(want) {
+				due += want
+				if p.Deliveries(group) != int64(want) {
 					t.Fatalf("%d deliveries are due in group %d, want %d", p.Deliveries(group), group, want)
 				}
 			}

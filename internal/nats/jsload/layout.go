@@ -64,7 +64,8 @@ type Consumer struct {
 
 // NewLayout lays out w. Stream i is named name-i, and its subjects begin with subject.i.
 func NewLayout(w workload.Workload, name, subject string) Layout {
-	l, consumers := Layout{Workload: w}, 0
+	l := Layout{Workload: w}
+	consumers := 0
 	for group, g := range w.Streams {
 		l.firstStream = append(l.firstStream, len(l.Streams))
 		for position := range g.Count {
@@ -77,7 +78,8 @@ func NewLayout(w workload.Workload, name, subject string) Layout {
 				s.Keys = max(1, shareOf(keys, g.Count, position))
 			}
 			s.addConsumers(consumers)
-			l.Streams, consumers = append(l.Streams, s), consumers+len(s.Consumers)
+			l.Streams = append(l.Streams, s)
+			consumers += len(s.Consumers)
 		}
 	}
 	return l
@@ -92,7 +94,8 @@ func (s *Stream) addConsumers(firstIndex int) {
 	}
 	for token, c := range groups {
 		a := audience{first: len(s.Consumers), count: shareOf(c.Count, s.Group.Count, s.Position)}
-		partitions := min(math.Round(float64(a.count)/cmp.Or(c.Fanout, 1)), float64(a.count+maxIdlePartitions))
+		fanout := cmp.Or(c.Fanout, 1)
+		partitions := min(math.Round(float64(a.count)/fanout), float64(a.count+maxIdlePartitions))
 		a.partitions = max(1, int(partitions))
 		s.audiences = append(s.audiences, a)
 

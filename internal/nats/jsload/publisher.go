@@ -95,8 +95,11 @@ func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
 	var request *nats.Msg
 	if stream.Group.AtomicBatch == 0 {
 		request = p.Message(stream, first)
-	} else if request, err = p.stageBatch(stream, first); err != nil {
-		return nil, fmt.Errorf("publish: %w", err)
+	} else {
+		request, err = p.stageBatch(stream, first)
+		if err != nil {
+			return nil, fmt.Errorf("publish: %w", err)
+		}
 	}
 	ack, err = requestAck(p.client(stream).Conn(), request)
 	p.recycle(stream, request)
@@ -159,7 +162,8 @@ func (p *Publisher) Erase(group int, n int64, ack []byte) {
 		return
 	}
 	stream, first := p.layout.Locate(group, n)
-	js, size := p.client(stream), stream.Group.BatchSize()
+	js := p.client(stream)
+	size := stream.Group.BatchSize()
 	for i := range size {
 		if !stream.Erases(first + i) {
 			continue

@@ -18,7 +18,8 @@ func (s *Conn) ConnectedServer() (name, version string) {
 // names of those that did not respond.
 func (s *Conn) Streams(ctx context.Context) (all []Stream, missing []string, err error) {
 	streams, err := s.list(ctx, "STREAM.LIST")
-	all, missing = streams.Streams, streams.Missing
+	all = streams.Streams
+	missing = streams.Missing
 	for i := range all {
 		if err != nil || all[i].State.Consumers == 0 {
 			continue
@@ -51,7 +52,8 @@ func (s *Conn) list(ctx context.Context, subject string) (all listResponse, err 
 		reply, err := s.nc.RequestWithContext(ctx, s.api+subject, fmt.Appendf(nil, `{"offset":%d}`, offset))
 		switch {
 		case err == nil:
-			if err = json.Unmarshal(reply.Data, &page); err == nil && page.Error != nil {
+			err = json.Unmarshal(reply.Data, &page)
+			if err == nil && page.Error != nil {
 				err = errors.New(page.Error.Description)
 			}
 		case errors.Is(err, nats.ErrNoResponders):
@@ -63,9 +65,11 @@ func (s *Conn) list(ctx context.Context, subject string) (all listResponse, err 
 			return all, fmt.Errorf("request %s: %w", subject, err)
 		}
 		all.Missing = append(all.Missing, page.Missing...)
-		all.Streams, all.Consumers = append(all.Streams, page.Streams...), append(all.Consumers, page.Consumers...)
+		all.Streams = append(all.Streams, page.Streams...)
+		all.Consumers = append(all.Consumers, page.Consumers...)
 		n := len(page.Streams) + len(page.Consumers)
-		if offset += n; n == 0 || offset >= page.Total {
+		offset += n
+		if n == 0 || offset >= page.Total {
 			return all, nil
 		}
 	}

@@ -106,7 +106,8 @@ func (b *batch) run(ctx context.Context, index int, f fetcher) {
 	timing := &b.snapshot.Timings[index]
 	timing.Took = time.Since(start)
 	if err != nil {
-		timing.Hung, timing.Error = errors.Is(err, context.DeadlineExceeded), errors.Unwrap(err).Error() // a *RequestError
+		timing.Hung = errors.Is(err, context.DeadlineExceeded)
+		timing.Error = errors.Unwrap(err).Error() // a *RequestError
 		return
 	}
 	timing.Took -= time.Duration(setup.Load())

@@ -224,7 +224,8 @@ func (s *Conn) ping(ctx context.Context) (map[string]*Server, error) {
 			if err := json.Unmarshal(m.Data, &reply); err != nil || reply.Server.ID == "" {
 				continue
 			}
-			expected, timeout = max(expected, reply.Stats.Servers), time.After(replyTimeout)
+			expected = max(expected, reply.Stats.Servers)
+			timeout = time.After(replyTimeout)
 			servers[reply.Server.ID] = s.server(reply.Server.Name, reply.Server.ID)
 		}
 	}

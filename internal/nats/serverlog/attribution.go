@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // All Go programs crash in the same format, and NATS sidecars use the server's logger. Such lines
@@ -28,7 +29,10 @@ func (w wrappedLine) programKey(key []byte, header string) []byte {
 		_, header, _ = strings.Cut(header, " ")
 	}
 	for i := range len(header) {
-		if c := header[i]; c|0x20 >= 'a' && c|0x20 <= 'z' || c >= 0x80 {
+		c := header[i]
+		lower := c | 0x20
+		isASCIILetter := lower >= 'a' && lower <= 'z'
+		if isASCIILetter || c >= utf8.RuneSelf {
 			key = append(key, c)
 		}
 	}
@@ -51,7 +55,10 @@ func (p programs) learn(w wrappedLine, header string, e *Event, known bool) {
 		header, _, framed = cutBefore(w.line, serverFrame)
 	}
 	anyProgram := e.Foreign || e.Kind == Panic || e.Kind == Died
-	if !framed && anyProgram || p.has(w, header) {
+	if anyProgram && !framed {
+		return
+	}
+	if p.has(w, header) {
 		return
 	}
 	streaming := strings.HasPrefix(e.Text, "STREAM: ") // NATS Streaming embeds the server
@@ -103,7 +110,9 @@ func (a *attributor) add(w wrappedLine) {
 	before := len(a.parser.programs)
 	e, undecided := a.parser.parseWrapped(w)
 	logFormat := e.Level != Unknown || !e.At.IsZero() || e.Kind == Stack
-	a.logged = a.logged || !e.Foreign && logFormat
+	if logFormat && !e.Foreign {
+		a.logged = true
+	}
 	if !undecided && e.Foreign && a.mayQuote() {
 		undecided = a.lines <= maxExcerptLines || containsAny(w.line, "JetStream", "jetstream", "Filestore [", "RAFT [")
 	}

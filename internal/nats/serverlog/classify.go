@@ -12,7 +12,11 @@ import (
 // rulesByInitial indexes rules by the first byte of their prefix. A rule without a prefix starts with a count.
 var rulesByInitial = func() (index [256][]rule) {
 	for _, r := range rules {
-		for _, c := range []byte(cmp.Or(r.prefix[:min(len(r.prefix), 1)], "123456789")) {
+		initials := "123456789"
+		if r.prefix != "" {
+			initials = r.prefix[:1]
+		}
+		for _, c := range []byte(initials) {
 			index[c] = append(index[c], r)
 		}
 	}
@@ -44,17 +48,20 @@ func (e *Event) classify(text string, logged bool) (known bool) {
 	}
 	r, known := matchRule(rulesByInitial[message[0]], message)
 	if !known && !logged {
-		if r, known = matchRule(stderrRules, message); known {
+		r, known = matchRule(stderrRules, message)
+		if known {
 			e.Level = Unknown // a collector's guess
 		}
 	}
 	if known && r.kind != Other {
-		e.Kind, e.Subject = r.kind, name
+		e.Kind = r.kind
+		e.Subject = name
 		e.extract(message[len(r.prefix):])
 	}
 	inStore := comp == store || comp == raft
 	if unmatched := inStore && !known; unmatched && e.Level >= Warning && failureWords.MatchString(message) {
-		e.Kind, e.Subject = StoreError, printable(name, maxNameLen)
+		e.Kind = StoreError
+		e.Subject = printable(name, maxNameLen)
 	}
 	if e.Level == Unknown || e.Level >= Warning || r.fault != "" {
 		if comp == connection && strings.Contains(message, `"`) { // a client chooses its name, user and subjects
@@ -136,17 +143,21 @@ func (e *Event) extract(rest string) {
 		e.Subject, _, _ = strings.Cut(strings.TrimLeft(rest, ` "`), `"`)
 		e.Took = leadingDuration(after(rest, "too long"))
 	case StateWriteSlow, StoreWorkSlow, ReadLoopSlow, JetStreamStarted:
-		e.Took, e.Bytes = leadingDuration(rest), leadingSize(after(rest, "("))
+		e.Took = leadingDuration(rest)
+		e.Bytes = leadingSize(after(rest, "("))
 	case MetaSnapshotSlow, MetaSnapshotBuildSlow:
-		e.Took, e.Bytes = leadingDuration(after(rest, "took")), leadingSize(after(rest, " compressed: "))
+		e.Took = leadingDuration(after(rest, "took"))
+		e.Bytes = leadingSize(after(rest, " compressed: "))
 		e.Count = min(parseInt(after(rest, "streams: ")), math.MaxInt32) + min(parseInt(after(rest, "consumers: ")), math.MaxInt32)
 	case AppendsPending:
-		e.Count, e.Bytes = parseInt(rest), leadingSize(after(rest, "pending, "))
+		e.Count = parseInt(rest)
+		e.Bytes = leadingSize(after(rest, "pending, "))
 	case AcksPastEnd, MessagesLost:
 		position := cmp.Or(after(rest, "ack floor "), after(rest, " sequence "))
 		e.Count = max(0, parseInt(position)-parseInt(position[strings.LastIndexByte(position, ' ')+1:]))
 	case StreamRestored:
-		e.Count, e.Took = parseInt(strings.ReplaceAll(rest, ",", "")), leadingDuration(after(rest, "' in "))
+		e.Count = parseInt(strings.ReplaceAll(rest, ",", ""))
+		e.Took = leadingDuration(after(rest, "' in "))
 	case CatchupDone, CatchupFailed:
 		e.Took = leadingDuration(after(rest, "(took "))
 	case SlowConsumer:
@@ -183,7 +194,8 @@ func leadingSize(text string) int64 {
 		return 0
 	}
 	value, _ := strconv.ParseFloat(text[:len(text)-len(unit)], 64)
-	if unit = strings.TrimLeft(unit, " "); len(unit) > 1 && unit[1] == 'B' {
+	unit = strings.TrimLeft(unit, " ")
+	if len(unit) > 1 && unit[1] == 'B' {
 		value = math.Ldexp(value, 10*(1+strings.IndexByte("KMGTPE", unit[0])))
 	}
 	return int64(min(value, 1<<62))
@@ -191,7 +203,8 @@ func leadingSize(text string) int64 {
 
 // parseInt parses the digits at the start of text. It returns 0 if there are none, and saturates.
 func parseInt(text string) int64 {
-	if text = text[:scanDigits(text)]; text == "" {
+	text = text[:scanDigits(text)]
+	if text == "" {
 		return 0
 	}
 	n, _ := strconv.ParseInt(text, 10, 64)

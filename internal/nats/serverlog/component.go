@@ -29,7 +29,8 @@ func cutComponent(text string) (comp component, name, message string) {
 			return raft, group, message
 		}
 	}
-	if name, message = cutConnection(text); name == "" || isInternalClient(name) {
+	name, message = cutConnection(text)
+	if name == "" || isInternalClient(name) {
 		return server, "", message
 	}
 	return connection, name, message

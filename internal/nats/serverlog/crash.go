@@ -36,8 +36,11 @@ func (p Parser) cutCrash(w wrappedLine, line string) (header, text string, ok bo
 			return header, reason, !otherFile && fromServer
 		}
 	}
-	if at := strings.Index(line, "nats-server: "); at >= 0 && (containerPrefix.MatchString(line[:at]) || configError.MatchString(line[at:])) {
-		return line[:at], line[at:], true
+	if at := strings.Index(line, "nats-server: "); at >= 0 {
+		header, text := line[:at], line[at:]
+		if containerPrefix.MatchString(header) || configError.MatchString(text) {
+			return header, text, true
+		}
 	}
 	if mayBeStack(line) {
 		if header, text, found := cutBefore(line, stackPattern); found {
@@ -57,7 +60,8 @@ func (e *Event) classifyStack(text string) bool {
 	if !mayBeStack(text) || !stackPattern.MatchString(text) {
 		return false
 	}
-	e.Kind, e.Subject = Stack, truncate(firstGroup(serverFunction, text), maxNameLen)
+	e.Kind = Stack
+	e.Subject = truncate(firstGroup(serverFunction, text), maxNameLen)
 	return true
 }
 

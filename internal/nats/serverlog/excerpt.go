@@ -80,8 +80,12 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		return line
 	}
 	ahead, _ := in.Peek(in.Buffered())
-	spaced, length, consumed := strings.TrimRight(chomp(line), " "), 0, 0
-	unspaced, best, comment := spaced, Parse(line), commentMarker.FindString(line)
+	spaced := strings.TrimRight(chomp(line), " ")
+	length := 0
+	consumed := 0
+	unspaced := spaced
+	best := Parse(line)
+	comment := commentMarker.FindString(line)
 	for range maxContinuations {
 		raw, _, _ := bytes.Cut(ahead[length:], []byte("\n"))
 		length = min(length+len(raw)+1, len(ahead))
@@ -97,7 +101,9 @@ func joinWrapped(line string, in *bufio.Reader) string {
 		firstWord, _, _ := strings.Cut(next, " ")
 		if maskSecrets(lastWord+firstWord) != maskSecrets(lastWord)+maskSecrets(firstWord) {
 			spaced += next
-			unspaced, line, consumed = spaced, spaced, length
+			unspaced = spaced
+			line = spaced
+			consumed = length
 			continue
 		}
 		spaced, unspaced = spaced+" "+next, unspaced+next // a page wraps between words, a terminal anywhere
@@ -106,7 +112,9 @@ func joinWrapped(line string, in *bufio.Reader) string {
 			addsKind := best.Kind == Other && e.Kind != Other
 			addsFault := e.Fault != best.Fault && (best.Fault == "" || best.Fault == OSError)
 			if addsKind || addsFault || best.Text == "" {
-				best, line, consumed = e, joined, length
+				best = e
+				line = joined
+				consumed = length
 			}
 		}
 		if consumed == length {

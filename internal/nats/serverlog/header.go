@@ -41,16 +41,19 @@ var (
 func cutLevel(line string) (header string, level Level, text string) {
 	for at := 0; ; at++ {
 		next := strings.IndexByte(line[at:], '[')
-		if at += next; next < 0 || at >= maxHeaderLen || at+5 > len(line) {
+		at += next
+		if next < 0 || at >= maxHeaderLen || at+5 > len(line) {
 			return "", Unknown, line
 		}
 		if line[at+1] < 'D' || line[at+1] > 'W' { // a PID or a pod name
 			continue
 		}
-		level, end := Trace+Level(slices.Index(labels, line[at:at+5])), at+5
+		level := Trace + Level(slices.Index(labels, line[at:at+5]))
+		end := at + 5
 		if level == Unknown { // some embedders spell it out: "[ERROR]"
 			if width := strings.IndexByte(line[at:min(len(line), at+9)], ']'); width > 0 && serverHeader.MatchString(line[:at]) {
-				level, end = parseLevel(line[at+1:at+width]), at+width+1
+				level = parseLevel(line[at+1 : at+width])
+				end = at + width + 1
 			}
 		}
 		if rest := line[end:]; level != Unknown && (rest == "" || rest[0] == ' ') {
@@ -78,7 +81,8 @@ func (p Parser) parseHeader(header string) (source string, at time.Time, pid int
 	day := strings.LastIndexByte(header, ' ') + 1 - len("2006/01/02 ")
 	startsField := day >= 0 && (day == 0 || header[day-1] == ' ')
 	if startsField && header[day+4] == '/' && header[day+7] == '/' {
-		header, at = header[:day], p.parseServerTime(header[day:])
+		at = p.parseServerTime(header[day:])
+		header = header[:day]
 	}
 	prefix, pid := cutPID(header)
 	source, collectorTime, collectorPID := p.parsePrefix(prefix)
@@ -100,7 +104,8 @@ func (p Parser) parseServerTime(text string) time.Time {
 		return time.Time{}
 	}
 	if p.headers != nil {
-		p.headers.second, p.headers.at = second, at.UTC()
+		p.headers.second = second
+		p.headers.at = at.UTC()
 	}
 	return at.UTC().Add(fraction)
 }
@@ -173,9 +178,11 @@ func parseOrigin(prefix string) (o origin) {
 func (p Parser) cutBareHeader(line string) (text string, at time.Time, pid int) {
 	text = cutLineNumber(line)
 	if m := leadingDate.FindStringSubmatch(text); m != nil {
-		text, at = text[len(m[0]):], p.parseDate(m[1])
+		text = text[len(m[0]):]
+		at = p.parseDate(m[1])
 	} else if m := leadingServerTime.FindStringSubmatch(text); m != nil {
-		text, at = text[len(m[0]):], p.parseServerTime(m[2])
+		text = text[len(m[0]):]
+		at = p.parseServerTime(m[2])
 		pid, _ = strconv.Atoi(m[1])
 	}
 	if len(text) == len(line) {

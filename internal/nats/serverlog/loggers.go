@@ -71,7 +71,9 @@ func cutConsole(line string) (header string, level Level, text string, ok bool) 
 	if m == nil {
 		return "", Unknown, line, false
 	}
-	header, level, text = zerologClock.ReplaceAllString(m[1], ""), parseLevel(cmp.Or(m[2], m[3])), line[len(m[0]):]
+	header = zerologClock.ReplaceAllString(m[1], "")
+	level = parseLevel(cmp.Or(m[2], m[3]))
+	text = line[len(m[0]):]
 	if seconds, err := strconv.ParseFloat(header, 64); err == nil { // zap
 		header = parseUnixTime(strconv.FormatFloat(seconds, 'f', -1, 64)).Format(time.RFC3339Nano)
 	}

@@ -57,7 +57,9 @@ func (p Parser) splitUnlabeled(w wrappedLine) (s lineParts) {
 	}
 	if s.tagged || !s.own { // a program that embeds the server may use its tag
 		if header, level, text, ok := cutConsole(s.text); ok {
-			s.header, s.level, s.text = s.header+header, level, text
+			s.header += header
+			s.level = level
+			s.text = text
 		}
 	}
 	s.level = cmp.Or(s.level, w.level)
@@ -75,7 +77,8 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	}
 	w.line = stripMarkup(stripEscapes(chomp(w.line)))
 	s := lineParts{labeled: true, own: true}
-	if s.header, s.level, s.text = cutLevel(w.line); s.level == Unknown {
+	s.header, s.level, s.text = cutLevel(w.line)
+	if s.level == Unknown {
 		s = p.splitUnlabeled(w)
 	}
 	source, at, pid := p.parseHeader(s.header)
@@ -87,8 +90,10 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	}
 
 	e = Event{Source: source, At: cmp.Or(at, w.at), PID: pid, Level: s.level, Kind: Other}
-	text, own := sanitize(s.text), s.own
-	known := e.classify(text, s.labeled || s.tagged && s.level >= Warning)
+	text := sanitize(s.text)
+	own := s.own
+	taggedProblem := s.tagged && s.level >= Warning
+	known := e.classify(text, s.labeled || taggedProblem)
 	if !known && !s.labeled {
 		if own {
 			known = e.classifyStack(text)
@@ -113,7 +118,11 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	}
 	crashOutput := e.Kind == Panic || e.Kind == Stack
 	if !own && (!known || crashOutput) {
-		e.Foreign, e.Kind, e.Fault, e.Subject, e.Level = true, Other, "", "", min(e.Level, Error)
+		e.Foreign = true
+		e.Kind = Other
+		e.Fault = ""
+		e.Subject = ""
+		e.Level = min(e.Level, Error)
 	}
 	e.Text = truncate(text, MaxText)
 	p.programs.learn(w, s.header, &e, known)
@@ -125,7 +134,10 @@ func (p Parser) parseWrapped(w wrappedLine) (e Event, undecided bool) {
 	if s.labeled && s.level == Fatal {
 		return e, true
 	}
-	return e, crashPattern.MatchString(text) || mayBeStack(text) && stackPattern.MatchString(text)
+	if crashPattern.MatchString(text) {
+		return e, true
+	}
+	return e, mayBeStack(text) && stackPattern.MatchString(text)
 }
 
 // unsafeText detects in one pass a possible secret or a non-printable byte.
@@ -151,7 +163,8 @@ func inferLevel(text string) Level {
 	if strings.Contains(text, " connection c") && connectionNotice.MatchString(text) {
 		return Info
 	}
-	if e.classify(text, false); e.Kind != Other || e.Fault != "" || failureWords.MatchString(text) {
+	e.classify(text, false)
+	if e.Kind != Other || e.Fault != "" || failureWords.MatchString(text) {
 		return Unknown
 	}
 	return Info

@@ -20,7 +20,8 @@ const (
 // another line identifies the program. It reassembles containerd's partial lines, indented JSON, and
 // wrapped lines in a pasted excerpt. Lines are truncated to MaxLine bytes.
 func (p Parser) Read(r io.Reader, each func(Event)) error {
-	p.programs, p.headers = programs{}, &headerCache{origins: map[string]origin{}}
+	p.programs = programs{}
+	p.headers = &headerCache{origins: map[string]origin{}}
 	events := &attributor{parser: p, deliver: each}
 	defer events.flush()
 	a := assembler{parser: p, in: bufio.NewReaderSize(r, readSize), emit: events.add}
@@ -81,7 +82,8 @@ func (a *assembler) add(raw []byte) {
 		a.record = []string{chomp(line)}
 		return
 	}
-	if a.lines++; a.lines <= maxPastedLines && !a.parser.Server {
+	a.lines++
+	if a.lines <= maxPastedLines && !a.parser.Server {
 		line = joinWrapped(line, a.in)
 	}
 	a.emitAll(a.parser.unwrap(line))
@@ -101,7 +103,8 @@ func (a *assembler) extendRecord(line string) bool {
 	inside := strings.HasPrefix(line, indent+" ") || strings.HasPrefix(line, indent+"\t")
 	belongs := inside || strings.TrimSuffix(line, ",") == indent+"}"
 	if belongs {
-		a.record, a.recordSize = append(a.record, line), a.recordSize+len(line)
+		a.record = append(a.record, line)
+		a.recordSize += len(line)
 	}
 	if !inside || a.recordSize >= readSize {
 		a.flushRecord()
@@ -128,14 +131,15 @@ var criHeader = regexp.MustCompile(`^\S{20,40} std(?:out|err) ([PF]) `)
 // joinPartial returns the complete line that ends with this one, or nil if more parts follow.
 // Parts of stdout and stderr could interleave, but nats-server writes to only one of them.
 func (a *assembler) joinPartial(line []byte) []byte {
-	if a.partial == nil && (bytes.IndexByte(line, ' ') < 20 || !bytes.Contains(line[:min(len(line), 64)], []byte(" P "))) {
+	if a.partial == nil && !mayBePartial(line) {
 		return line
 	}
 	m := criHeader.FindSubmatchIndex(line)
 	if m == nil {
 		return line
 	}
-	flag, content := m[2], line[m[1]:]
+	flag := m[2]
+	content := line[m[1]:]
 	if a.partial == nil {
 		a.partial = append(bytes.Clone(line[:flag]), "F "...)
 	}
@@ -144,8 +148,21 @@ func (a *assembler) joinPartial(line []byte) []byte {
 		a.partial = bytes.TrimRight(a.partial, "\r\n")
 		return nil
 	}
-	line, a.partial = a.partial, nil
+	line = a.partial
+	a.partial = nil
 	return line
+}
+
+// mayBePartial is a cheap test for the header of a partial CRI line: a timestamp, and soon after it the flag P.
+func mayBePartial(line []byte) bool {
+	const (
+		minTimestampLen = len("2006-01-02T15:04:05Z")
+		maxCRIHeaderLen = 64
+	)
+	if bytes.IndexByte(line, ' ') < minTimestampLen {
+		return false
+	}
+	return bytes.Contains(line[:min(len(line), maxCRIHeaderLen)], []byte(" P "))
 }
 
 // kubeletPath captures the pod name in the path of a container log.
@@ -154,7 +171,8 @@ var kubeletPath = regexp.MustCompile(`([^/_]+)_[0-9a-f-]+/[^/]+/\d+$`)
 // tailHeader parses the "==> file <==" line that tail prints before each file. The name has no
 // spaces and is the same for a log and its rotated copies.
 func tailHeader(line string) (name string, ok bool) {
-	if name, ok = strings.CutPrefix(line, "==> "); !ok || !strings.HasSuffix(name, " <==") {
+	name, ok = strings.CutPrefix(line, "==> ")
+	if !ok || !strings.HasSuffix(name, " <==") {
 		return "", false
 	}
 	name, _, _ = strings.Cut(strings.TrimSuffix(name, " <=="), ".log")

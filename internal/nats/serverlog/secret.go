@@ -68,10 +68,13 @@ func maskQuotedData(text string) string {
 		if m == nil {
 			return out.String() + text
 		}
-		colon, start, quote := m[0]+1, m[2], text[m[3]-1:m[3]]
+		colon := m[0] + 1
+		start := m[2]
+		quote := text[m[3]-1 : m[3]]
 		safe := safeLabel.MatchString(text[max(0, colon-maxLabel):colon])
 		out.WriteString(text[:start])
-		if text = text[start:]; !safe {
+		text = text[start:]
+		if !safe {
 			out.WriteString(quote + ellipsis + quote)
 			text = text[len(leadingQuote.FindString(text)):]
 		}
@@ -100,7 +103,11 @@ func maskSecrets(text string) string {
 		return text
 	}
 	for i, s := range secretPatterns {
-		if hits>>i&1 != 0 && (strings.HasPrefix(s.pattern.String(), "(?i)") || strings.Contains(text, s.marker)) {
+		if hits>>i&1 == 0 {
+			continue
+		}
+		ignoresCase := strings.HasPrefix(s.pattern.String(), "(?i)")
+		if ignoresCase || strings.Contains(text, s.marker) {
 			text = s.pattern.ReplaceAllString(text, "${1}"+ellipsis+"${2}")
 		}
 	}
@@ -127,7 +134,9 @@ func dropPayload(line string) string {
 	if at := strings.Index(line, marker); at >= 0 {
 		return line[:at+len(marker)] + ellipsis
 	}
-	if fragment, last := strings.CutSuffix(chomp(line), `"]`); (last || len(line) == dockerChunk) && onlyEscapedQuotes.MatchString(strings.TrimPrefix(fragment, `"`)) {
+	fragment, last := strings.CutSuffix(chomp(line), `"]`)
+	mayBeFragment := last || len(line) == dockerChunk
+	if mayBeFragment && onlyEscapedQuotes.MatchString(strings.TrimPrefix(fragment, `"`)) {
 		return ellipsis
 	}
 	return line

@@ -37,11 +37,15 @@ func (e *Event) classifyManager(text string) bool {
 		if m == nil {
 			continue
 		}
-		e.Kind, e.PID = r.kind, 0
+		e.Kind = r.kind
+		e.PID = 0
 		if r.kind == UnitRestarted {
 			e.Count = parseInt(m[1])
-		} else if e.Subject = systemdResults[strings.ToLower(m[1])]; e.Subject == "" {
-			e.Subject = truncate(m[1], maxNameLen)
+		} else {
+			e.Subject = systemdResults[strings.ToLower(m[1])]
+			if e.Subject == "" {
+				e.Subject = truncate(m[1], maxNameLen)
+			}
 		}
 		return true
 	}

@@ -117,7 +117,8 @@ func (p Parser) date(year int, month time.Month, day int, clock time.Time) time.
 	if year == 0 && at.After(p.Now.Add(24*time.Hour)) {
 		at = inYear(p.Now.Year() - 1)
 	}
-	if at.Day() != day || year == 0 && p.Now.IsZero() {
+	yearUnknown := year == 0 && p.Now.IsZero()
+	if at.Day() != day || yearUnknown {
 		return time.Time{}
 	}
 	return at.UTC()
@@ -139,7 +140,8 @@ func parseFraction(text string) (d time.Duration, ok bool) {
 		return 0, false
 	}
 	for i := 1; i <= 9; i++ {
-		if d *= 10; i < len(text) {
+		d *= 10
+		if i < len(text) {
 			d += time.Duration(text[i] - '0')
 		}
 	}

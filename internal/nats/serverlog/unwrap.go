@@ -29,8 +29,11 @@ const (
 
 // inherit fills in missing metadata from the enclosing record.
 func (w wrappedLine) inherit(outer wrappedLine) wrappedLine {
-	w.source, w.container, w.tag = cmp.Or(w.source, outer.source), cmp.Or(w.container, outer.container), cmp.Or(w.tag, outer.tag)
-	w.at, w.level = cmp.Or(w.at, outer.at), cmp.Or(w.level, outer.level)
+	w.source = cmp.Or(w.source, outer.source)
+	w.container = cmp.Or(w.container, outer.container)
+	w.tag = cmp.Or(w.tag, outer.tag)
+	w.at = cmp.Or(w.at, outer.at)
+	w.level = cmp.Or(w.level, outer.level)
 	return w
 }
 
@@ -100,10 +103,12 @@ func joinedLineBounds(line string) (ends []int) {
 	}
 	offset := len(line) - len(text)
 	text = closedQuote.ReplaceAllStringFunc(text, func(q string) string { return strings.Repeat("_", len(q)-1) + q[len(q)-1:] })
-	prefix, from := strings.TrimSpace(headerSuffix.ReplaceAllString(header, "")), 0 // the collector's prefix repeats
+	prefix := strings.TrimSpace(headerSuffix.ReplaceAllString(header, "")) // the collector's prefix repeats
+	from := 0
 	for _, span := range embeddedHeader.FindAllStringIndex(text, -1) {
 		ends = append(ends, offset+from+len(strings.TrimSuffix(strings.TrimRight(text[from:span[0]], " "), prefix)))
-		if from = span[1]; strings.HasSuffix(text[:from], "[TRC] ") {
+		from = span[1]
+		if strings.HasSuffix(text[:from], "[TRC] ") {
 			break
 		}
 	}
@@ -169,16 +174,20 @@ func (p Parser) recordLines(fields map[string]any, defaultSource string) (lines 
 	values, isLoki := fields["values"].([]any)
 	for _, value := range values {
 		if pair, _ := value.([]any); len(pair) >= 2 {
-			if w.at, w.line = parseUnixTime(fieldText(pair[0])), chomp(fieldText(pair[1])); w.line != "" {
+			w.at = parseUnixTime(fieldText(pair[0]))
+			w.line = chomp(fieldText(pair[1]))
+			if w.line != "" {
 				lines = append(lines, w)
 			}
 		}
 	}
-	if w.line = chomp(lookupField(fields, messageKeys)); isLoki || w.line == "" {
+	w.line = chomp(lookupField(fields, messageKeys))
+	if isLoki || w.line == "" {
 		return lines
 	}
 	timestamp := lookupField(fields, timeKeys)
-	if w.at = parseUnixTime(timestamp); w.at.IsZero() {
+	w.at = parseUnixTime(timestamp)
+	if w.at.IsZero() {
 		w.at, _ = p.cutDate(timestamp)
 	}
 	return []wrappedLine{w}

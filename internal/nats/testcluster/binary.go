@@ -24,7 +24,8 @@ const (
 	minMinorVersion = 10
 	// maxVersionOutput is the number of bytes read from the program, and maxQuoteLength the number
 	// of characters quoted in an error.
-	maxVersionOutput, maxQuoteLength = 4 << 10, 80
+	maxVersionOutput = 4 << 10
+	maxQuoteLength   = 80
 )
 
 // versionLine is what nats-server --version prints (PrintServerAndExit in its
@@ -117,7 +118,8 @@ func parseVersion(path, output string) (string, error) {
 	if errMajor != nil || errMinor != nil {
 		return "", fmt.Errorf("%s is not a nats-server: --version %s", path, describeOutput(line))
 	}
-	if major < 2 || major == 2 && minor < minMinorVersion {
+	tooOld := major < 2 || (major == 2 && minor < minMinorVersion)
+	if tooOld {
 		return "", fmt.Errorf("%s is nats-server %s: the Raft probes need 2.%d or newer", path, match[1], minMinorVersion)
 	}
 	return match[1], nil

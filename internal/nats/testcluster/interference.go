@@ -31,7 +31,8 @@ func (c *Cluster) WatchInterference() (stop func() error) {
 		client, server, err := loopbackPair()
 		if err == nil {
 			err = detectInterference(ctx, client, server, func() bool { return slices.ContainsFunc(c.Nodes(), (*Node).stopped) })
-			_, _ = client.Close(), server.Close()
+			_ = client.Close()
+			_ = server.Close()
 		}
 		result <- err
 	}()
@@ -45,11 +46,13 @@ func loopbackPair() (client, server net.Conn, err error) {
 		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err)
 	}
 	defer l.Close()
-	if client, err = net.DialTimeout("tcp", l.Addr().String(), requestTimeout); err != nil {
+	client, err = net.DialTimeout("tcp", l.Addr().String(), requestTimeout)
+	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err) // not wrapped, or the errno could be mistaken for a volume error
 	}
 	_ = l.(*net.TCPListener).SetDeadline(time.Now().Add(requestTimeout))
-	if server, err = l.Accept(); err != nil {
+	server, err = l.Accept()
+	if err != nil {
 		_ = client.Close()
 		return nil, nil, fmt.Errorf("%w: %v", errLoopbackStalled, err)
 	}
@@ -59,7 +62,8 @@ func loopbackPair() (client, server net.Conn, err error) {
 // detectInterference sends single bytes from client to server and polls stopped until ctx ends.
 func detectInterference(ctx context.Context, client, server net.Conn, stopped func() bool) error {
 	buf := make([]byte, 1)
-	for timeouts, stoppedPolls := 0, 0; ctx.Err() == nil; {
+	var timeouts, stoppedPolls int // consecutive
+	for ctx.Err() == nil {
 		if timeouts == 0 {
 			_, _ = client.Write(buf) // a failed write shows up as a read timeout
 		}
@@ -70,12 +74,18 @@ func detectInterference(ctx context.Context, client, server net.Conn, stopped fu
 			case <-ctx.Done():
 			case <-time.After(interferencePollInterval):
 			}
-		} else if timeouts++; timeouts == maxFailedPolls || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return errLoopbackStalled
+		} else {
+			timeouts++
+			if timeouts == maxFailedPolls || !errors.Is(err, os.ErrDeadlineExceeded) {
+				return errLoopbackStalled
+			}
 		}
-		if !stopped() {
+		if stopped() {
+			stoppedPolls++
+		} else {
 			stoppedPolls = 0
-		} else if stoppedPolls++; stoppedPolls == maxFailedPolls {
+		}
+		if stoppedPolls == maxFailedPolls {
 			return errServerStopped
 		}
 	}

@@ -27,7 +27,8 @@ func TestDetectInterference(t *testing.T) {
 			out, server := net.Pipe()
 			go func() {
 				for err := error(nil); err == nil; {
-					if _, err = io.CopyN(io.Discard, in, 1); err == nil {
+					_, err = io.CopyN(io.Discard, in, 1)
+					if err == nil {
 						time.Sleep(test.down - time.Since(launched)%time.Second)
 						_, err = out.Write([]byte{0})
 					}

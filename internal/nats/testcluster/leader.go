@@ -100,7 +100,10 @@ const (
 // depends on heartbeats and transferTimeout.
 func transferLeader(ctx context.Context, nc *nats.Conn, subject, name string, poll func() (clusterInfo, error)) (time.Duration, error) {
 	preferred := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name)
-	ready := func(m clusterInfo) bool { return m.Leader == name || m.Leader != "" && m.isCurrent(name) }
+	ready := func(m clusterInfo) bool {
+		isCurrentFollower := m.Leader != "" && m.isCurrent(name)
+		return m.Leader == name || isCurrentFollower
+	}
 	now, err := pollUntil(ctx, poll, ready)
 	if err == nil && now.Leader == name {
 		return 0, nil
@@ -115,7 +118,8 @@ func transferLeader(ctx context.Context, nc *nats.Conn, subject, name string, po
 			return time.Since(start), errors.Join(fmt.Errorf("transfer leadership to %s: %w", name, context.Cause(ctx)), err)
 		}
 		_, _ = pollUntil(ctx, poll, func(m clusterInfo) bool { return m.Leader != "" && m.Leader != before }) // the next poll has the result
-		if now, err = pollUntil(ctx, poll, ready); err == nil && now.Leader == name {
+		now, err = pollUntil(ctx, poll, ready)
+		if err == nil && now.Leader == name {
 			return time.Since(start), nil
 		}
 	}

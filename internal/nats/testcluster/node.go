@@ -81,7 +81,9 @@ func (n *Node) start() error {
 		return fmt.Errorf("start %s: %w", n.Name, err)
 	}
 	n.mu.Lock()
-	n.proc, n.lines, n.warnings = p, nil, nil
+	n.proc = p
+	n.lines = nil
+	n.warnings = nil
 	n.mu.Unlock()
 	go n.readLog(p, stderr)
 	go p.wait()
@@ -302,7 +304,8 @@ func (n *Node) Do(ctx context.Context, command, result any) error {
 			if !ok {
 				return n.exitError(p)
 			}
-			if p.pending--; p.pending == 0 {
+			p.pending--
+			if p.pending == 0 {
 				return json.Unmarshal(reply, result)
 			}
 		case <-ctx.Done():

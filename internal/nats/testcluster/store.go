@@ -9,7 +9,8 @@ import (
 
 // openStore keeps the store directory open, because its path may be replaced later.
 func (n *Node) openStore(path string) (err error) {
-	if n.store, err = os.OpenRoot(path); err != nil {
+	n.store, err = os.OpenRoot(path)
+	if err != nil {
 		return fmt.Errorf("open the store directory: %w", err)
 	}
 	n.dir, err = n.store.Open(".")
@@ -18,7 +19,8 @@ func (n *Node) openStore(path string) (err error) {
 
 func (n *Node) closeStore() {
 	if n.store != nil {
-		_, _ = n.store.Close(), n.dir.Close()
+		_ = n.store.Close()
+		_ = n.dir.Close()
 	}
 }
 
