@@ -48,7 +48,9 @@ var (
 
 // Getattr reports the size of the disk.
 func (n *diskNode) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	out.Mode, out.Size, out.Nlink = syscall.S_IFREG|0o600, uint64(n.size), 1
+	out.Mode = syscall.S_IFREG | 0o600
+	out.Size = uint64(n.size)
+	out.Nlink = 1
 	return 0
 }
 
@@ -61,7 +63,8 @@ func (n *diskNode) Open(context.Context, uint32) (fs.FileHandle, uint32, syscall
 // Read serves a device read. Like all handlers here it ignores its context, which the Go runtime's
 // signals would cancel by interrupting the FUSE request.
 func (n *diskNode) Read(_ context.Context, _ fs.FileHandle, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	length := max(0, min(int64(len(dest)), n.size-off))
+	remaining := max(0, n.size-off)
+	length := min(int64(len(dest)), remaining)
 	if err := n.interceptor.intercept(operation{op: opRead, bytes: length, at: off}); err != nil {
 		return nil, errnoOf(err)
 	}

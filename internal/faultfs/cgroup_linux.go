@@ -30,7 +30,11 @@ type Cgroup struct {
 
 // cgroupRoot returns the hierarchy that has the block I/O controller: blkio in cgroup v1, io in v2.
 func cgroupRoot() (dir string, v2 bool, err error) {
-	const v1, root, hybrid = "/sys/fs/cgroup/blkio", "/sys/fs/cgroup", "/sys/fs/cgroup/unified"
+	const (
+		v1     = "/sys/fs/cgroup/blkio"
+		root   = "/sys/fs/cgroup"
+		hybrid = "/sys/fs/cgroup/unified"
+	)
 	if _, err := os.Stat(filepath.Join(v1, "blkio.throttle.write_iops_device")); err == nil {
 		return v1, false, nil
 	}

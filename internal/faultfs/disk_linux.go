@@ -59,7 +59,8 @@ func (d *disk) writeAt(p []byte, off int64) {
 	for b := off / blockSize; b*blockSize < off+int64(len(p)); b++ {
 		if !d.isDirty[b] {
 			copy(d.before[len(d.dirty)*blockSize:], d.blocks[b*blockSize:(b+1)*blockSize])
-			d.isDirty[b], d.dirty = true, append(d.dirty, b)
+			d.isDirty[b] = true
+			d.dirty = append(d.dirty, b)
 		}
 	}
 	copy(d.blocks[off:], p)

@@ -36,7 +36,8 @@ func TestDiskMatchesModel(t *testing.T) {
 			d.writeAt(p, off)
 			copy(live[off:], p)
 		}
-		if d.readAt(got, 0); !bytes.Equal(got, live) {
+		d.readAt(got, 0)
+		if !bytes.Equal(got, live) {
 			t.Fatalf("step %d: disk contents differ from the model", step)
 		}
 	}

@@ -281,7 +281,8 @@ func parseError(w []string) (spec, error) {
 	}
 	digits, onwards := strings.CutSuffix(w[4], "+")
 	n, err := parseCount(digits, 1e15)
-	f.from, f.onwards = n, onwards
+	f.from = n
+	f.onwards = onwards
 	return f, err
 }
 
@@ -347,7 +348,9 @@ func encodeFaults(faults []Fault, k kind) ([]string, error) {
 
 // parseSize parses a positive size. The unit is required, because a plain number means operations.
 func parseSize(text string) (size units.Size, err error) {
-	if err = size.UnmarshalText([]byte(text)); err == nil && (size == 0 || !strings.ContainsAny(text, "bB")) {
+	err = size.UnmarshalText([]byte(text))
+	hasUnit := strings.ContainsAny(text, "bB")
+	if err == nil && (size == 0 || !hasUnit) {
 		err = fmt.Errorf("size %q: want a number above 0 with a unit, such as 100MB or 64KiB", text)
 	}
 	return size, err

@@ -53,7 +53,8 @@ func (c chain) inject(o operation, now time.Duration) effect {
 			sum.errno = e.errno
 		}
 	}
-	sum.delay, sum.cpu = min(sum.delay, MaxDelay), min(sum.cpu, MaxDelay)
+	sum.delay = min(sum.delay, MaxDelay)
+	sum.cpu = min(sum.cpu, MaxDelay)
 	return sum
 }
 
@@ -204,7 +205,9 @@ func (c credit) String() string {
 }
 
 func (c credit) arm(rng *rand.Rand) injector {
-	then, left, start := c.then.arm(rng), c.amount, time.Duration(-1)
+	then := c.then.arm(rng)
+	left := c.amount
+	start := time.Duration(-1)
 	return injectorFunc(func(o operation, now time.Duration) effect {
 		if left > 0 {
 			switch {
@@ -246,7 +249,8 @@ func (f failure) String() string {
 }
 
 func (f failure) arm(*rand.Rand) injector {
-	errno, seen := errnos[f.name], int64(0)
+	errno := errnos[f.name]
+	seen := int64(0)
 	return injectorFunc(func(o operation, _ time.Duration) effect {
 		if !f.on.matches(o.op) {
 			return effect{}

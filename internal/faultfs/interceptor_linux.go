@@ -30,7 +30,8 @@ func newInterceptor() *interceptor {
 func (g *interceptor) set(faults []Fault, seed uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.injectors, g.armed = armAll(faults, seed), time.Now()
+	g.injectors = armAll(faults, seed)
+	g.armed = time.Now()
 	g.release()
 }
 

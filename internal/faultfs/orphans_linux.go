@@ -57,12 +57,14 @@ func isOrphaned(m *mountinfo.Info) bool {
 // recoverPlan reconstructs the teardown plan of a volume from its FUSE mount. It also returns the
 // volume's mount point, or that of m if no file system was mounted yet.
 func recoverPlan(m *mountinfo.Info) (p teardownPlan, path string) {
-	p, path = teardownPlan{Source: m.Source, Minor: m.Minor}, m.Mountpoint
+	p = teardownPlan{Source: m.Source, Minor: m.Minor}
+	path = m.Mountpoint
 	below := filepath.Base(path)
 	if !strings.HasPrefix(below, diskPrefix) {
 		return p, path
 	}
-	p.Remove, p.Disk = []string{path}, filepath.Join(below, diskFile)
+	p.Remove = []string{path}
+	p.Disk = filepath.Join(below, diskFile)
 	loops, _ := filepath.Glob("/sys/block/loop*") // the pattern is valid
 	for _, loop := range loops {
 		if !isBackedBy(filepath.Base(loop), p.Disk) {

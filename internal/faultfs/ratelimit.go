@@ -24,9 +24,11 @@ type rateLimit struct {
 func (rateLimit) appliesTo(kind) bool { return true }
 
 func (q rateLimit) String() string {
-	text, amount := fmt.Sprintf("iops %d", q.rate), func(n int64) string { return strconv.FormatInt(n, 10) }
+	text := fmt.Sprintf("iops %d", q.rate)
+	amount := func(n int64) string { return strconv.FormatInt(n, 10) }
 	if q.bytes {
-		text, amount = fmt.Sprintf("bandwidth %v/s", units.Size(q.rate)), func(n int64) string { return units.Size(n).String() }
+		text = fmt.Sprintf("bandwidth %v/s", units.Size(q.rate))
+		amount = func(n int64) string { return units.Size(n).String() }
 	}
 	if q.on != "" {
 		text += " on " + string(q.on)
@@ -60,15 +62,18 @@ func (q rateLimit) cost(o operation) float64 {
 }
 
 func (q rateLimit) arm(*rand.Rand) injector {
-	rate, maximum := float64(q.rate), float64(q.credit)
-	level, last := maximum-float64(q.spent), time.Duration(0)
+	rate := float64(q.rate)
+	maximum := float64(q.credit)
+	level := maximum - float64(q.spent)
+	var last time.Duration
 	return injectorFunc(func(o operation, now time.Duration) effect {
 		cost := q.cost(o)
 		if cost == 0 {
 			return effect{}
 		}
 		if now > last { // an earlier fault may reorder operations
-			level, last = min(maximum, level+rate*(now-last).Seconds()), now
+			level = min(maximum, level+rate*(now-last).Seconds())
+			last = now
 		}
 		level -= cost
 		if level >= 0 {
@@ -99,11 +104,13 @@ func parseRateLimit(w []string) (spec, error) {
 		return nil, fmt.Errorf("rate %q: want a size per second, such as 20MB/s", rate)
 	}
 	var err error
-	if q.rate, err = q.parseAmount(rate, 1e9); err != nil {
+	q.rate, err = q.parseAmount(rate, 1e9)
+	if err != nil {
 		return nil, err
 	}
 	if on := option("on"); on != "" {
-		if q.on = op(on); q.on != opRead && q.on != opWrite {
+		q.on = op(on)
+		if q.on != opRead && q.on != opWrite {
 			return nil, fmt.Errorf("operation %q: want read or write", on)
 		}
 	}
@@ -113,7 +120,8 @@ func parseRateLimit(w []string) (spec, error) {
 		}
 	}
 	if after := option("after"); after != "" && err == nil {
-		if q.credit, err = q.parseAmount(after, 1e15); err == nil {
+		q.credit, err = q.parseAmount(after, 1e15)
+		if err == nil {
 			err = q.parseBalance(option("from"))
 		}
 	}
@@ -137,7 +145,8 @@ func (q *rateLimit) parseBalance(from string) error {
 	if from == "" {
 		return nil
 	}
-	level, err := int64(0), error(nil)
+	var level int64
+	var err error
 	if from != "0" {
 		level, err = q.parseAmount(from, q.credit)
 	}

@@ -185,7 +185,8 @@ func (s *server) mount(m *mountRequest) (err error) {
 	case m == nil || s.mounted != nil:
 		return errors.New("duplicate or empty mount request")
 	case m.Kind == blockKind:
-		if s.disk, err = newDisk(m.Size, m.Preallocate); err == nil {
+		s.disk, err = newDisk(m.Size, m.Preallocate)
+		if err == nil {
 			s.mounted, err = serveDisk(m, s.interceptor, s.disk)
 		}
 	case m.Kind == fileKind:

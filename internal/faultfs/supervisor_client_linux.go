@@ -52,13 +52,17 @@ func startSupervisor() (*supervisorClient, error) {
 // superviseMountPoint starts a supervisor and opens the mount point dir, or a temporary one if dir
 // is empty.
 func superviseMountPoint(dir string) (k *supervisorClient, target *mountPoint, err error) {
-	if k, err = startSupervisor(); err != nil {
+	k, err = startSupervisor()
+	if err != nil {
 		return nil, nil, err
 	}
 	if dir != "" {
 		target, err = openMountPoint(dir)
-	} else if target, err = tempMountPoint(fsPrefix); err == nil {
-		err = k.removeOnExit(target)
+	} else {
+		target, err = tempMountPoint(fsPrefix)
+		if err == nil {
+			err = k.removeOnExit(target)
+		}
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, k.close())

@@ -56,13 +56,16 @@ func (v *volume) startServer(target *mountPoint) error {
 		return err
 	}
 	defer theirs.Close()
-	v.conn, v.in, v.out = ours, json.NewDecoder(ours), json.NewEncoder(ours)
+	v.conn = ours
+	v.in = json.NewDecoder(ours)
+	v.out = json.NewEncoder(ours)
 	cmd, err := helperCommand(roleServer, serverName)
 	if err != nil {
 		return err
 	}
 	v.stderr = &tailBuffer{}
-	cmd.ExtraFiles, cmd.Stderr = []*os.File{theirs, target.dir}, v.stderr
+	cmd.ExtraFiles = []*os.File{theirs, target.dir}
+	cmd.Stderr = v.stderr
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start FUSE server: %w", err)

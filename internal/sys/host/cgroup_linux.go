@@ -44,7 +44,8 @@ func (m machine) addIOLimit(l *system.Limits, line string) {
 		if i < 0 {
 			target, _ := os.Readlink(filepath.Join(m.Sys, "dev/block", device))
 			_, name := filepath.Split(target)
-			i, l.IO = len(l.IO), append(l.IO, system.IOLimit{Device: device, Name: strings.ReplaceAll(name, "!", "/")})
+			i = len(l.IO)
+			l.IO = append(l.IO, system.IOLimit{Device: device, Name: strings.ReplaceAll(name, "!", "/")})
 		}
 		limit := &l.IO[i]
 		if field := map[string]*int64{"rbps": &limit.ReadBytes, "wbps": &limit.WriteBytes, "riops": &limit.Reads, "wiops": &limit.Writes}[key]; field != nil {

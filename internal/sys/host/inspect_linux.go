@@ -37,8 +37,10 @@ func (m machine) inspect(ctx context.Context, devices []string) Facts {
 			all.addUnread(sources[i].name, fmt.Sprintf("timed out after %v: a device is hung", time.Since(all.At).Round(time.Second)), "")
 			continue
 		}
-		all.Messages, all.Disks = append(all.Messages, f.Messages...), append(all.Disks, f.Disks...)
-		all.KernelLogRead, all.ReadFailures = all.KernelLogRead || f.KernelLogRead, append(all.ReadFailures, f.ReadFailures...)
+		all.Messages = append(all.Messages, f.Messages...)
+		all.Disks = append(all.Disks, f.Disks...)
+		all.KernelLogRead = all.KernelLogRead || f.KernelLogRead
+		all.ReadFailures = append(all.ReadFailures, f.ReadFailures...)
 	}
 	return all
 }
@@ -46,7 +48,8 @@ func (m machine) inspect(ctx context.Context, devices []string) Facts {
 // mapUntilDone calls f concurrently for all inputs. The result is nil for a call that has not
 // returned when ctx ends; its goroutine is abandoned.
 func mapUntilDone[In, Out any](ctx context.Context, inputs []In, f func(In) Out) []*Out {
-	outputs, done := make([]*Out, len(inputs)), make([]chan *Out, len(inputs))
+	outputs := make([]*Out, len(inputs))
+	done := make([]chan *Out, len(inputs))
 	for i, in := range inputs {
 		done[i] = make(chan *Out, 1)
 		go func() { done[i] <- new(f(in)) }()

@@ -44,7 +44,8 @@ var messageRules = []struct {
 func (m machine) readKernelLog(f *Facts, devices []string) {
 	var uptime unix.Timespec
 	records, err := readRecords(m.kmsg)
-	if err = errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime)); err != nil {
+	err = errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime))
+	if err != nil {
 		f.addUnread("kernel log", fmt.Sprintf("%s: %v", m.kmsg, err), "run as root, or run dmesg on the node; a container needs the device /dev/kmsg and the capability SYSLOG")
 		return
 	}
@@ -98,7 +99,8 @@ func parseKernelLog(records, devices []string, boot time.Time) (all []Message) {
 		m := Message{Kind: kind, First: at, Last: at, Count: 1, Text: remoteHost.ReplaceAllString(text, "server …")}
 		pattern := digitRun.ReplaceAllString(m.Text, "0")
 		if i := slices.IndexFunc(all, func(g Message) bool { return !g.BeforeMount && digitRun.ReplaceAllString(g.Text, "0") == pattern }); i >= 0 {
-			m.First, m.Count = all[i].First, all[i].Count+1
+			m.First = all[i].First
+			m.Count = all[i].Count + 1
 			all = slices.Delete(all, i, i+1)
 		}
 		all = append(all, m)

@@ -65,7 +65,8 @@ func parseSMART(name string, output []byte) (Disk, error) {
 	}
 	disk := Disk{Name: name, Model: cmp.Or(s.Model, s.SCSIModel), Healthy: s.Status.Passed, Errors: s.Defects}
 	if s.NVMe != nil {
-		disk.EnduranceUsed, disk.Errors = s.NVMe.Used/100, s.NVMe.Errors
+		disk.EnduranceUsed = s.NVMe.Used / 100
+		disk.Errors = s.NVMe.Errors
 	}
 	for _, a := range s.ATA.Table {
 		if a.ID == 5 || a.ID == 197 || a.ID == 198 { // reallocated, pending and uncorrectable sectors

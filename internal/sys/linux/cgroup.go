@@ -37,7 +37,8 @@ func (k Kernel) Cgroups() (Cgroups, error) {
 	groups := Cgroups{Version: 2}
 	unified := mounts
 	if !exists(filepath.Join(mounts, "cgroup.controllers")) {
-		groups.Version, unified = 1, filepath.Join(mounts, "unified") // the mount point on a hybrid system
+		groups.Version = 1
+		unified = filepath.Join(mounts, "unified") // the mount point on a hybrid system
 	}
 	type hierarchy struct{ controllers, path string }
 	byController := map[string]hierarchy{} // by controller; version 2 has the empty name
@@ -58,7 +59,9 @@ func (k Kernel) Cgroups() (Cgroups, error) {
 		}
 		return ancestors(unified, byController[""].path, true)
 	}
-	groups.CPU, groups.Memory, groups.IO = levels("cpu"), levels("memory"), levels("blkio")
+	groups.CPU = levels("cpu")
+	groups.Memory = levels("memory")
+	groups.IO = levels("blkio")
 	return groups, nil
 }
 

@@ -35,7 +35,11 @@ func (k Kernel) AvailableMemory() int64 {
 	}
 	for _, g := range groups.Memory {
 		m := g.Memory()
-		if left := max(1, m.Limit-m.Used+m.PageCache); m.Limit > 0 && (available == 0 || left < available) {
+		if m.Limit <= 0 {
+			continue
+		}
+		left := max(1, m.Limit-m.Used+m.PageCache)
+		if available == 0 || left < available {
 			available = left
 		}
 	}

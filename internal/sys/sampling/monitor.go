@@ -102,5 +102,6 @@ func (m *monitor) add(now schedulerSample) {
 	if observable && gap >= minPause && runnable <= gap.Seconds()/2 {
 		m.maxPause = max(m.maxPause, gap)
 	}
-	m.last, m.lastWait = now, wait
+	m.last = now
+	m.lastWait = wait
 }

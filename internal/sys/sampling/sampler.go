@@ -197,7 +197,8 @@ func ratio(part, whole float64) float64 {
 	if !(whole > 0) {
 		return 0
 	}
-	return min(max(part/whole, 0), 1)
+	share := max(part/whole, 0)
+	return min(share, 1)
 }
 
 // perRequest returns the mean latency in seconds of n requests that took ms in total.

@@ -108,19 +108,26 @@ func (m machine) completions(device string) func() (uint64, bool) {
 	var at time.Time
 	var reads, requested, pending uint64 // the last two in bytes, of this process
 	return func() (uint64, bool) {
-		d, now := m.readDevice(device), time.Now()
+		d := m.readDevice(device)
+		now := time.Now()
 		if d == nil {
 			return 0, false
 		}
 		own, known := m.bytesRead()
 		pending += delta(requested, own)
-		readTime, completed := time.Duration(delta(last.readMs, d.readMs))*time.Millisecond, delta(last.reads, d.reads)
+		readTime := time.Duration(delta(last.readMs, d.readMs)) * time.Millisecond
+		completed := delta(last.reads, d.reads)
 		mayBeOwn := pending > 0 || !known
-		countReads := at.IsZero() || readTime >= now.Sub(at)/2 && mayBeOwn
+		mostlyReading := readTime >= now.Sub(at)/2
+		countReads := at.IsZero() || (mostlyReading && mayBeOwn)
 		if countReads {
 			reads += completed
 		}
-		last, at, requested, pending = *d, now, own, delta(sectorBytes*delta(last.readSectors, d.readSectors), pending)
+		bytesRead := sectorBytes * delta(last.readSectors, d.readSectors)
+		pending = delta(bytesRead, pending)
+		last = *d
+		at = now
+		requested = own
 		return reads + d.writes + d.flushes, d.inFlight > 0 && (countReads || completed == 0)
 	}
 }

@@ -27,7 +27,8 @@ func (s VolumeServers) matchesThread(thread string) bool {
 			if at < 0 {
 				break
 			}
-			if at += from; !inWord(thread, at-1) && !inWord(thread, at+len(part)) {
+			at += from
+			if !inWord(thread, at-1) && !inWord(thread, at+len(part)) {
 				return true
 			}
 			from = at + 1

@@ -43,7 +43,8 @@ func (s *volumeCPU) seconds() float64 {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.samples++; s.samples%rescanEvery == 1 && len(s.Threads) > 0 {
+	s.samples++
+	if s.samples%rescanEvery == 1 && len(s.Threads) > 0 {
 		s.kernelThreads = s.scanProcesses()
 	}
 	for _, pid := range s.Processes {
@@ -62,11 +63,15 @@ func (s *volumeCPU) seconds() float64 {
 func (s *volumeCPU) usedSince(pid int, minSeconds float64, include func(pid int) bool) float64 {
 	now, ok := cpuTime(pid)
 	before, known := s.used[pid]
-	if !ok || known && now-before < minSeconds {
+	negligible := known && now-before < minSeconds
+	if !ok || negligible {
 		return 0
 	}
 	s.used[pid] = now
-	if !known || include != nil && !include(pid) {
+	if !known {
+		return 0
+	}
+	if include != nil && !include(pid) {
 		return 0
 	}
 	return now - before

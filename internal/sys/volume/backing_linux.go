@@ -130,12 +130,14 @@ func (r backingResolver) diskBacking(device system.Device, depth int) backingDev
 	}
 	if device.Name == "" {
 		note := "the underlying device is not listed in /proc/diskstats or /sys"
-		b.durability, b.notes = system.Durability{State: system.DurabilityUnknown, Reason: note}, []string{note}
+		b.durability = system.Durability{State: system.DurabilityUnknown, Reason: note}
+		b.notes = []string{note}
 		return b
 	}
 	b.durability = system.Durability{State: system.DurabilityAssumed}
 	if device.Kind == system.ThinPool {
-		b.pools, b.thinPool = []pool{thinPool(r.sysDir(device.Disk))}, r.describeThinPool(device.Disk)
+		b.pools = []pool{thinPool(r.sysDir(device.Disk))}
+		b.thinPool = r.describeThinPool(device.Disk)
 	}
 	if loopDevice.MatchString(device.Disk) {
 		r.addLoopFile(&b, depth)
@@ -196,13 +198,15 @@ func (b *backingDevices) addBelow(layer system.Layer, next backingDevices) {
 // setDevice sets the layer's device unless d is unknown.
 func setDevice(l *system.Layer, d system.Device) {
 	if d != (system.Device{}) {
-		l.Device, l.Details = d.Name, &d
+		l.Device = d.Name
+		l.Details = &d
 	}
 }
 
 // worseDurability returns the more severe of p and q, or p if they are equally severe.
 func worseDurability(p, q system.Durability) system.Durability {
-	if q.State.Risk() > p.State.Risk() || p.State == system.DurabilityAssumed && q.State == system.DurabilityUnknown {
+	lessCertain := p.State == system.DurabilityAssumed && q.State == system.DurabilityUnknown
+	if q.State.Risk() > p.State.Risk() || lessCertain {
 		return q
 	}
 	return p

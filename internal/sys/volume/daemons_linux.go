@@ -51,7 +51,8 @@ func fuseConnection(number string) string {
 // fuseServers returns the processes that have /dev/fuse open for the given connections. Older
 // kernels do not report the connection, so there a daemon is found only if it is the only one.
 func fuseServers(connections []string) []int {
-	serving, unidentified := map[int]bool{}, map[int]bool{}
+	serving := map[int]bool{}
+	unidentified := map[int]bool{}
 	never := func() error { return nil }
 	_, _ = eachOpenFile(never, func(f openFile) { // unreadable processes are skipped
 		if f.path != "/dev/fuse" {

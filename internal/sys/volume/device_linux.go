@@ -37,7 +37,8 @@ func (k kernel) describe(n deviceNumber) system.Device {
 		dir = filepath.Dir(dir)
 	}
 	device.Disk = kernelName(dir)
-	device.Kind, device.Model = deviceKind(dir), deviceModel(dir)
+	device.Kind = deviceKind(dir)
+	device.Model = deviceModel(dir)
 	addQueue(&device, filepath.Join(dir, "queue"))
 	return device
 }

@@ -59,13 +59,16 @@ func openIn(parent *os.Root, name string) (*dirHandle, error) {
 // open opens the directory and verifies that it is the one described by before. It keeps its own
 // handle on parent.
 func (d *dirHandle) open(parent *os.Root, before fs.FileInfo) (err error) {
-	if d.parent, err = parent.OpenRoot("."); err != nil {
+	d.parent, err = parent.OpenRoot(".")
+	if err != nil {
 		return err
 	}
-	if d.root, err = parent.OpenRoot(d.name); err != nil {
+	d.root, err = parent.OpenRoot(d.name)
+	if err != nil {
 		return err
 	}
-	if d.file, err = d.root.Open("."); err != nil {
+	d.file, err = d.root.Open(".")
+	if err != nil {
 		return err
 	}
 	after, err := d.file.Stat()
@@ -174,7 +177,8 @@ func readMarker(dir *os.Root) (m Marker, owner uint32, err error) {
 		return m, 0, err
 	}
 	defer f.Close()
-	if info, err = f.Stat(); err != nil {
+	info, err = f.Stat()
+	if err != nil {
 		return m, 0, err
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxMarkerSize+1))

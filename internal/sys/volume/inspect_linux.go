@@ -40,8 +40,11 @@ func locate(dir string) (path string, mounts mountTable, err error) {
 	process, _ := splitProcRoot(dir)
 	if process != self { // resolving /proc/PID/root would yield our own root
 		path = dir
-	} else if path, err = resolve(dir); err != nil {
-		return "", nil, err
+	} else {
+		path, err = resolve(dir)
+		if err != nil {
+			return "", nil, err
+		}
 	}
 	mounts, err = readMounts(process, self) // backing files of loop devices and overlays are in our table
 	return path, mounts, err

@@ -103,7 +103,8 @@ func (d *dirHandle) state(m Marker, uid uint32) (Leftover, error) {
 		return Leftover{}, err
 	}
 	err = tryLock(d.file, exclusive)
-	held, noLocks := errors.Is(err, ErrLocked), errors.Is(err, errNoLocks)
+	held := errors.Is(err, ErrLocked)
+	noLocks := errors.Is(err, errNoLocks)
 	if err != nil && !held && !noLocks {
 		return Leftover{}, err
 	}

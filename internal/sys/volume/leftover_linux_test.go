@@ -86,7 +86,8 @@ func withoutLocks(t *testing.T, path string) *dirHandle {
 	if err := d.file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if d.file, err = os.OpenFile(path, unix.O_PATH|unix.O_DIRECTORY, 0); err != nil {
+	d.file, err = os.OpenFile(path, unix.O_PATH|unix.O_DIRECTORY, 0)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = d.Close() })

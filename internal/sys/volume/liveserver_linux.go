@@ -137,7 +137,8 @@ func (p *serverProcess) owns(dir fs.FileInfo) bool {
 	if !ok {
 		return false
 	}
-	return stat.Uid == p.user || stat.Gid == p.group && dir.Mode()&groupWrite != 0
+	writableByGroup := stat.Gid == p.group && dir.Mode()&groupWrite != 0
+	return stat.Uid == p.user || writableByGroup
 }
 
 // writesTo reports whether writes to a mount of the server, which may be nil, reach the volume.

@@ -333,7 +333,9 @@ func inScratch(path, mount string) bool {
 // nats-server keeps open, and "" otherwise.
 func storeOf(path string) string {
 	store := trimStorePath(path)
-	if kind := filepath.Ext(path); store == path || kind != ".blk" && kind != ".idx" {
+	ext := filepath.Ext(path)
+	isStoreFile := ext == ".blk" || ext == ".idx"
+	if store == path || !isStoreFile {
 		return ""
 	}
 	return store

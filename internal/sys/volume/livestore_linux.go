@@ -198,7 +198,9 @@ func hasOpenFiles(dir string) bool {
 	never := func() error { return nil }
 	self := os.Getpid()
 	_, err := eachOpenFile(never, func(f openFile) {
-		open = open || f.pid != self && isWithin(f.path, dir)
+		if f.pid != self && isWithin(f.path, dir) {
+			open = true
+		}
 	})
 	return open || err != nil
 }

@@ -28,14 +28,16 @@ func runChild(task, path string) int {
 	switch task {
 	case "create":
 		var s *Scratch
-		if s, err = CreateScratch(context.Background(), DirRef{Path: path}, Marker{RunID: "child"}); err == nil {
+		s, err = CreateScratch(context.Background(), DirRef{Path: path}, Marker{RunID: "child"})
+		if err == nil {
 			path = s.Path
 		}
 	case "join":
 		_, err = Join(context.Background(), DirRef{Path: path})
 	case "open":
 		var f *os.File
-		if f, err = os.Create(path); err == nil {
+		f, err = os.Create(path)
+		if err == nil {
 			defer f.Close()
 		}
 	}

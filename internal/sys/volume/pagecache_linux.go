@@ -27,7 +27,8 @@ func Resident(f *os.File) (resident, total int64, err error) {
 			if err != nil {
 				return err
 			}
-			resident, total = resident+cached, total+pages
+			resident += cached
+			total += pages
 		}
 		return nil
 	})

@@ -99,8 +99,10 @@ func dmStatus(name string) string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), dmsetupTimeout)
 	defer cancel()
-	cmd, output := exec.CommandContext(ctx, dmsetupPaths[i], "status", "--noflush", "--", name), make(chan []byte, 1)
-	cmd.Dir, cmd.Env = "/", []string{}
+	cmd := exec.CommandContext(ctx, dmsetupPaths[i], "status", "--noflush", "--", name)
+	output := make(chan []byte, 1)
+	cmd.Dir = "/"
+	cmd.Env = []string{}
 	select {
 	case dmsetupSem <- struct{}{}:
 	case <-ctx.Done():
@@ -164,7 +166,10 @@ func addPools(v *system.Volume, pools []pool) {
 		free = limitByPool(free, poolFree)
 	}
 	if free.Pool != "" {
-		v.SizeBytes, v.FreeBytes, v.AvailableBytes, v.Pool = free.Size, free.Bytes, free.Bytes, free.Pool
+		v.SizeBytes = free.Size
+		v.FreeBytes = free.Bytes
+		v.AvailableBytes = free.Bytes
+		v.Pool = free.Pool
 	}
 	if v.ThinPool != nil && v.ThinPool.FreeBytes == nil {
 		v.Notes = append(v.Notes, "the free space of the thin pool is not known without root and dmsetup; check it with lvs")

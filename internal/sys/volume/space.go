@@ -14,7 +14,9 @@ type pool func() (free system.Free, known bool)
 // limitByPool limits a file system's free space to that of a pool.
 func limitByPool(f, pool system.Free) system.Free {
 	if pool.Bytes < f.Bytes {
-		f.Bytes, f.Size, f.Pool = pool.Bytes, min(f.Size, pool.Size), pool.Pool
+		f.Bytes = pool.Bytes
+		f.Size = min(f.Size, pool.Size)
+		f.Pool = pool.Pool
 	}
 	return f
 }
