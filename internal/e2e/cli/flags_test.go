@@ -194,7 +194,7 @@ thresholds:
 // workloadRuns cover the workload and server flags.
 func workloadRuns(t *testing.T) []flagRun {
 	const write, ack = metrics.BlockWrite, metrics.PublishAck
-	replay := lenientProfile(t, "1m", "workload, failover, startup", write, metrics.Startup,
+	emulated := lenientProfile(t, "1m", "workload, failover, startup", write, metrics.Startup,
 		metrics.CrashRecovery)
 	cluster := lenientProfile(t, "12s", "workload, cluster", write, ack, metrics.PublishRate)
 	alone := lenientProfile(t, "3s", "workload", write)
@@ -207,7 +207,7 @@ func workloadRuns(t *testing.T) []flagRun {
 	_, monitor := startJetStream(t, "A", "B")
 
 	return []flagRun{{name: "streams", flags: []flagCase{
-		{replay, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 3 }},
+		{emulated, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 3 }},
 		{"--duration=12s", write, func(r checkResult) bool {
 			return r.Profile.Duration == units.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},
@@ -245,7 +245,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			return r.TestCluster.Server == server.VERSION
 		}},
 		{"--memory-dir=" + memory, ack, func(r checkResult) bool { return r.TestCluster.Peers.Path == memory }},
-	}}, {name: "discovered", setup: onVolume(replay, "--duration=4s", "--rate=100", "--stored=1MB"), flags: []flagCase{
+	}}, {name: "discovered", setup: onVolume(emulated, "--duration=4s", "--rate=100", "--stored=1MB"), flags: []flagCase{
 		{"--workload-from=" + monitor, write, func(r checkResult) bool {
 			return r.group().Count == 2 && r.group().Replicas == 1 && r.group().ConsumerCount() == 0
 		}},
@@ -334,7 +334,8 @@ func nearlyFullVolume(t *testing.T) string {
 	}
 	defer file.Close()
 	var fs unix.Statfs_t
-	if err = unix.Statfs(dir, &fs); err == nil {
+	err = unix.Statfs(dir, &fs)
+	if err == nil {
 		err = unix.Fallocate(int(file.Fd()), 0, 0, int64(fs.Bavail-fs.Blocks/25)*fs.Bsize)
 	}
 	if err != nil {

@@ -40,7 +40,8 @@ func startStockServer(t *testing.T, script string, env ...string) {
 	cmd.Env = append(slices.Concat(cmd.Env, env), "SERVER="+natstest.Program(t), "CONTAINER="+containerProgram)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stderr, err := cmd.StderrPipe()
-	if err = errors.Join(err, cmd.Start()); err != nil {
+	err = errors.Join(err, cmd.Start())
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

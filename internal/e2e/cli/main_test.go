@@ -153,8 +153,9 @@ func interruptAfter(cmd *exec.Cmd, text string) error {
 			_ = cmd.Process.Signal(os.Interrupt)
 		}
 	}
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
-		return fmt.Errorf("%q after SIGINT: %v\n%s", cmd.Args, err, &printed)
+	waitErr := cmd.Wait()
+	if cmd.ProcessState.ExitCode() != exitInterrupted {
+		return fmt.Errorf("%q after SIGINT: %v\n%s", cmd.Args, waitErr, &printed)
 	}
 	return nil
 }

@@ -120,8 +120,9 @@ func TestSoakInterrupted(t *testing.T) {
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
-		t.Errorf("%v, want exit code %d", err, exitInterrupted)
+	waitErr := cmd.Wait()
+	if cmd.ProcessState.ExitCode() != exitInterrupted {
+		t.Errorf("%v, want exit code %d", waitErr, exitInterrupted)
 	}
 	if f := clitest.ReadResult(t, doc).Finding(t, "fsync.max"); f.Value == nil {
 		t.Errorf("not evaluated: %+v", f)

@@ -35,7 +35,8 @@ func TestTerminal(t *testing.T) {
 			rest := shown[drawn:]
 			for _, text := range test.want {
 				var found bool
-				if _, rest, found = strings.Cut(rest, text); !found {
+				_, rest, found = strings.Cut(rest, text)
+				if !found {
 					t.Fatalf("%q is missing, or progress was drawn after it:\n%q", text, shown)
 				}
 			}

@@ -172,7 +172,8 @@ func TestRunningClusterStreamGroups(t *testing.T) {
 				"--duration", fmt.Sprint(seconds), "--max-footprint", fmt.Sprint(footprint))
 		}, func() {
 			for info := range c.js.ListStreams(t.Context()).Info() {
-				if s := info.Config; info.State.Consumers > 0 {
+				if info.State.Consumers > 0 {
+					s := info.Config
 					seen[s.Name] = settings{s.Replicas, s.Retention, max(0, s.MaxMsgsPerSubject)}
 				}
 			}

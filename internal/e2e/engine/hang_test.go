@@ -185,7 +185,8 @@ func TestFrozen(t *testing.T) {
 	clitest.WaitFor(t, "a blocked worker", hangTimeout, blocked)
 	time.Sleep(2 * time.Second)
 	thaw()
-	if in := run.wait().incident(results.SlowOperation); run.Code == 0 {
+	in := run.wait().incident(results.SlowOperation)
+	if run.Code == 0 {
 		t.Errorf("the check passed despite %q", in.Detail)
 	}
 }

@@ -84,7 +84,8 @@ func newEnv(t *testing.T, parent string, duration time.Duration) *probes.Env {
 		t.Fatal(err)
 	}
 	env := &probes.Env{Dir: dir, Duration: duration, Warmup: 10 * time.Millisecond}
-	if env.Raft.Memory, err = os.MkdirTemp("/dev/shm", "storebench-probe-"); err != nil {
+	env.Raft.Memory, err = os.MkdirTemp("/dev/shm", "storebench-probe-")
+	if err != nil {
 		t.Fatal(err)
 	}
 	memory := env.Raft.Memory

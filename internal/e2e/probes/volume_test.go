@@ -204,7 +204,8 @@ func TestRecoveryIsCold(t *testing.T) {
 		g.Count, g.Stored, g.Consumers[0].Count = 2, 6e6, 2
 		w.Server.Cipher, g.Config.Compression = cipher, compression
 		crash := metric(t, run(t, &probes.Startup{Workload: w}, newEnv(t, volume.Path(), 0)), metrics.CrashRecovery)
-		if requireColdCache(t, crash); *crash.Value < 0.25 {
+		requireColdCache(t, crash)
+		if *crash.Value < 0.25 {
 			t.Errorf("6 MB were recovered in %.3f s from a volume of 20 MB/s", *crash.Value)
 		}
 	}

@@ -10,14 +10,16 @@ import (
 // every kernel has netem.
 func (c *Cluster) addRoute(i int) error {
 	target := c.IP(i) + ":6222"
-	if c.routes[i] = target; c.config.RouteRTT == 0 {
+	c.routes[i] = target
+	if c.config.RouteRTT == 0 {
 		return nil
 	}
 	listener, err := net.Listen("tcp", fmt.Sprintf("198.18.%d.1:0", c.subnet))
 	if err != nil {
 		return err
 	}
-	c.routes[i], c.undo = listener.Addr().String(), append(c.undo, listener.Close)
+	c.routes[i] = listener.Addr().String()
+	c.undo = append(c.undo, listener.Close)
 	go func() {
 		for {
 			from, err := listener.Accept()

@@ -109,7 +109,8 @@ func (c *Cluster) addHost(i int, bridge string) error {
 }
 
 func (c *Cluster) startServer(ctx context.Context, i int, config Config) (err error) {
-	if c.volumes[i], err = faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: cmp.Or(config.VolumeSize, 2<<30)}); err != nil {
+	c.volumes[i], err = faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: cmp.Or(config.VolumeSize, 2<<30)})
+	if err != nil {
 		return err
 	}
 	c.undo = append(c.undo, c.volumes[i].Close)
@@ -141,7 +142,8 @@ jetstream { store_dir: %q
 
 func (c *Cluster) launch(i int) error {
 	cmd := exec.Command("nsenter", "--net=/run/netns/"+c.host(i), c.config.Program, "-c", filepath.Join(c.config.Dir, Name(i)+".conf"))
-	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -67,7 +67,8 @@ func clearDir(dir string) error {
 			return fmt.Errorf("unmount %s, left by tests that were killed: %w", m.Mountpoint, err)
 		}
 	}
-	if mounts, err = mounted(); err != nil || len(mounts) > 0 {
+	mounts, err = mounted()
+	if err != nil || len(mounts) > 0 {
 		return errors.Join(err, fmt.Errorf("%d mounts are left below %s", len(mounts), real))
 	}
 	return os.RemoveAll(real)

@@ -41,10 +41,12 @@ func Run(tests func() int) int {
 // directory in between.
 func newDir() (dir string, err error) {
 	for range 10 {
-		if dir, err = os.MkdirTemp("", runPrefix); err != nil {
+		dir, err = os.MkdirTemp("", runPrefix)
+		if err != nil {
 			return "", err
 		}
-		if err = claim(dir); err == nil {
+		err = claim(dir)
+		if err == nil {
 			return dir, nil
 		}
 	}

@@ -107,7 +107,8 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 		Pdeathsig:    syscall.SIGKILL,
 	}
 	var log bytes.Buffer
-	cmd.Stderr, cmd.WaitDelay = &log, 10*time.Second
+	cmd.Stderr = &log
+	cmd.WaitDelay = 10 * time.Second
 	summary, runErr := cmd.Output()
 	if err := json.Unmarshal(summary, &r); err != nil {
 		tail := log.Bytes()[max(0, log.Len()-4096):]
@@ -117,14 +118,17 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 	if err != nil {
 		return r, err
 	}
-	if r.File, err = os.ReadFile(filepath.Join(dir, "result.json")); err != nil {
+	r.File, err = os.ReadFile(filepath.Join(dir, "result.json"))
+	if err != nil {
 		return r, err
 	}
 	file, err := results.Read("result.json", bytes.NewReader(r.File))
 	if err != nil {
 		return r, err
 	}
-	r.ExitCode, r.Mountinfo, r.findings = cmd.ProcessState.ExitCode(), string(mountinfo), evaluate.Run(file.Check).Findings
+	r.ExitCode = cmd.ProcessState.ExitCode()
+	r.Mountinfo = string(mountinfo)
+	r.findings = evaluate.Run(file.Check).Findings
 	return r, nil
 }
 

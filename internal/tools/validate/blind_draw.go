@@ -202,7 +202,10 @@ func (d *drawing) limitElection(s shape) cell {
 }
 
 func (d *drawing) limitSerialFsyncs(s shape) cell {
-	const flushesPerFsync, overheadMillis = 2, 0.8
+	const (
+		flushesPerFsync = 2
+		overheadMillis  = 0.8
+	)
 	flushMillis := d.between(1, 3)
 	fsyncSeconds := (flushesPerFsync*float64(flushMillis) + overheadMillis) / 1e3
 	s.rate = int(math.Round(d.multiple() * d.bound(metrics.StreamUtilization) / fsyncSeconds))

@@ -41,19 +41,24 @@ func drawClusterCases(seed uint64, n int) (cases []clusterCase) {
 		switch i % 3 {
 		case 0: // each consumer writes its state 10 times per second
 			iops := 10 * between(20, 40)
-			c.faults, c.consumers = []string{fmt.Sprintf("iops %d", iops)}, iops*between(5, 9)/100
+			c.faults = []string{fmt.Sprintf("iops %d", iops)}
+			c.consumers = iops * between(5, 9) / 100
 			c.rate = c.consumers * between(6, 10)
 			if c.kind == workload.KindKV { // watchers write nothing
 				c.kind = workload.KindStream
 			}
 		case 1:
 			megabytes := between(40, 100)
-			c.consumers, c.size = c.streams, 8<<10<<between(0, 2)
-			c.faults, c.rate = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}, megabytes*between(30, 70)*1000/c.size
+			c.consumers = c.streams
+			c.size = 8 << 10 << between(0, 2)
+			c.faults = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}
+			c.rate = megabytes * between(30, 70) * 1000 / c.size
 		default:
 			// With flush latency alone, concurrent fsyncs scale beyond the CPUs.
 			c.faults = []string{fmt.Sprintf("flush %dus", 250*between(2, 5)), fmt.Sprintf("iops %d", 50*between(14, 20))}
-			c.syncAlways, c.consumers, c.rate = true, c.streams, c.streams*between(20, 40)
+			c.syncAlways = true
+			c.consumers = c.streams
+			c.rate = c.streams * between(20, 40)
 		}
 		if c.kind == workload.KindKV {
 			c.keys = c.streams * 100 * between(2, 5)
@@ -142,7 +147,8 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		}
 		seen.observed += fmt.Sprintf(" Cluster: %s.", result)
 		if result.outcome() != keptPass {
-			seen.grade, runs = wrong, 1+missRepeats
+			seen.grade = wrong
+			runs = 1 + missRepeats
 		}
 	}
 	return seen, nil

@@ -180,7 +180,8 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 	}
 	cause := cmp.Or(string(report.Kind), string(report.Cause))
 	// The test cluster's stores are temporary, so that warning is expected.
-	if (cause == "" || report.Kind == diagnosis.NotPersistent) && report.Severity <= diagnosis.Warning {
+	noRealCause := cause == "" || report.Kind == diagnosis.NotPersistent
+	if noRealCause && report.Severity <= diagnosis.Warning {
 		cause = noCause
 	}
 	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))

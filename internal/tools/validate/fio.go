@@ -58,7 +58,8 @@ func newFioCmd(r *runner) *cobra.Command {
 				return nil, errors.New("--turns must be a positive multiple of 3")
 			}
 			for _, c := range fioCases {
-				c.dir, c.turns = cmp.Or(c.dir, dir), cmp.Or(turns, c.turns)
+				c.dir = cmp.Or(c.dir, dir)
+				c.turns = cmp.Or(turns, c.turns)
 				expected := fmt.Sprintf("p50 and p99 as close to fio as fio is to itself, or within %.0f%%", 100*fioTolerance)
 				cases = append(cases, testCase{c.name, expected, func(ctx context.Context, t trial) (observation, error) {
 					return c.run(ctx, r, t)
@@ -98,7 +99,8 @@ func (c fioCase) run(ctx context.Context, r *runner, t trial) (observation, erro
 		at := func(q float64) fioTurn {
 			return fioTurn{latencies[0].Quantile(q), latencies[1].Quantile(q), latencies[2].Quantile(q)}
 		}
-		p50, p99 = append(p50, at(0.5)), append(p99, at(0.99))
+		p50 = append(p50, at(0.5))
+		p99 = append(p99, at(0.99))
 	}
 	a, err := evaluateFio(p50, p99)
 	a.observed = fmt.Sprintf("%d turns of about %s writes; %s", c.turns, units.Comma(c.writes), a.observed)

@@ -35,7 +35,8 @@ type clusterLoad struct {
 // evenLoad returns a load of 1 KiB messages on empty, replicated streams.
 func evenLoad(streams, consumers, churners int, rate float64, maxBytes units.Size) clusterLoad {
 	g := workload.StreamGroup{Count: streams, Rate: rate, Size: 1 << 10, Replicas: testcluster.Size}
-	g.Config.MaxBytes, g.FirstConsumers().Count = maxBytes, consumers
+	g.Config.MaxBytes = maxBytes
+	g.FirstConsumers().Count = consumers
 	return clusterLoad{Workload: workload.Workload{Streams: []workload.StreamGroup{g}}, churners: churners}
 }
 
@@ -73,7 +74,8 @@ func (c *cluster) createStreams(ctx context.Context) error {
 				config.Placement = &jetstream.Placement{Tags: []string{c.Node(0).Name}}
 			}
 			if limit := c.workload.content(s).Limit; limit > 0 && !s.Group.Small() {
-				config.MaxMsgs, config.MaxAge = limit, 0
+				config.MaxMsgs = limit
+				config.MaxAge = 0
 			}
 			return jsload.Retry(ctx, func(ctx context.Context) error {
 				_, err := js.CreateStream(ctx, config)
@@ -115,7 +117,8 @@ func (s loadStats) timedOut() bool { return s.Failed > 0 || s.MaxAck >= results.
 // startLoad creates the consumers and starts the workload, with clients on the given servers. It runs
 // until Close. ready, if not nil, is called when everything is set up, just before the first publish.
 func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() error) (*runningLoad, error) {
-	w, layout := c.workload, c.workload.layout()
+	w := c.workload
+	layout := c.workload.layout()
 	l := &runningLoad{
 		lastAcked: make([]time.Time, w.StreamCount()), lastDelivered: make([]time.Time, w.ConsumerCount()),
 		behind: map[int]*pacedConsumer{}, started: make(chan struct{}),
@@ -129,7 +132,8 @@ func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() err
 		l.consumers.Clients = append(l.consumers.Clients, js)
 	}
 	l.placeConsumers(w, layout)
-	l.consumers.Observe, l.consumers.PullBatch = func(c jsload.Consumer, _ []byte) { l.received(ctx, c) }, 100
+	l.consumers.Observe = func(c jsload.Consumer, _ []byte) { l.received(ctx, c) }
+	l.consumers.PullBatch = 100
 	setup, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	err := l.consumers.Start(setup, layout)
@@ -173,7 +177,8 @@ func (l *runningLoad) placeConsumers(w clusterLoad, layout jsload.Layout) {
 			if cursor := content.Cursors[c.Audience]; cursor.Rate > 0 {
 				peers := slices.DeleteFunc(slices.Clone(s.Consumers), func(p jsload.Consumer) bool { return p.Audience != c.Audience })
 				share := s.Group.Consumers[c.Audience].EffectiveFanout() / float64(len(peers))
-				starts[c.Index], l.behind[c.Index] = cursor.Start, &pacedConsumer{rate: cursor.Rate * min(1, share)}
+				starts[c.Index] = cursor.Start
+				l.behind[c.Index] = &pacedConsumer{rate: cursor.Rate * min(1, share)}
 			}
 			if s.Group.Config.Retention == workload.RetentionWorkQueue { // it accepts no start sequence
 				starts[c.Index] = 0
@@ -210,7 +215,8 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if latency > l.stats.MaxAck {
-			l.stats.MaxAck, l.stats.MaxAckAt = latency, offset
+			l.stats.MaxAck = latency
+			l.stats.MaxAckAt = offset
 		}
 		if err != nil {
 			l.stats.Failed++

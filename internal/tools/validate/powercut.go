@@ -83,7 +83,8 @@ func (c powercutCase) run(ctx context.Context, r *runner, t trial, kernel string
 	}
 	var checked, lost uint64
 	for _, kind := range cut.Kinds {
-		checked, lost = checked+kind.Checked, lost+kind.Lost()
+		checked += kind.Checked
+		lost += kind.Lost()
 	}
 	observed := fmt.Sprintf("%s: %d of %d checked operations lost. %s", cut.Status, lost, checked, cut.Reason)
 	return observation{strings.TrimSuffix(observed, ". "), gradeOf(cut.Status == c.want, false)}, nil

@@ -60,7 +60,8 @@ func (c *cluster) publishEach(ctx context.Context, count func(*jsload.Stream) in
 
 // publishBatches publishes count messages to a stream, with a few megabytes in flight at most.
 func publishBatches(ctx context.Context, js jetstream.JetStream, s *jsload.Stream, count int64) error {
-	batch := min(500, max(1, 2<<20/s.RecordSize()))
+	recordsInFlight := max(1, 2<<20/s.RecordSize())
+	batch := min(500, recordsInFlight)
 	var pending []jetstream.PubAckFuture
 	for n := range count {
 		slot := n
@@ -71,7 +72,8 @@ func publishBatches(ctx context.Context, js jetstream.JetStream, s *jsload.Strea
 		if err != nil {
 			return fmt.Errorf("prefill %s: %w", s.Name, err)
 		}
-		if pending = append(pending, future); int64(len(pending)) < batch && n < count-1 {
+		pending = append(pending, future)
+		if int64(len(pending)) < batch && n < count-1 {
 			continue
 		}
 		for _, future := range pending {
@@ -130,7 +132,8 @@ func (c *cluster) makeCold(ctx context.Context) error {
 // are independent, because each starts again with a new block, a snapshot or a periodic sync.
 func randomizePhases(stores []*writeback.Store) {
 	for _, s := range stores {
-		s.DirtyBytes, s.DirtyFor = 1, rand.N(workload.WritebackAge)
+		s.DirtyBytes = 1
+		s.DirtyFor = rand.N(workload.WritebackAge)
 	}
 }
 

@@ -146,7 +146,10 @@ func (s *readStore) randomSubject() string { return s.subject(rand.IntN(s.Messag
 // fill publishes count messages as fast as the servers accept them. It syncs the volumes as it goes, because
 // cgroup v1 does not throttle dirty pages, and kills a server whose memory is full of them.
 func (s *readStore) fill(ctx context.Context, count int, subject func(n int) string) error {
-	const batchBytes, batchesPerSync = 4 << 20, 16
+	const (
+		batchBytes     = 4 << 20
+		batchesPerSync = 16
+	)
 	batchSize := min(2000, batchBytes/len(s.payload))
 	for batch := 0; batch*batchSize < count; batch++ {
 		first := batch * batchSize

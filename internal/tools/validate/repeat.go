@@ -119,7 +119,8 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 	if err != nil {
 		return observation{}, err
 	}
-	comparison, status := run.Check.Baseline, evaluate.Run(run.Check).Status
+	comparison := run.Check.Baseline
+	status := evaluate.Run(run.Check).Status
 	observed := strings.ToUpper(status.String())
 	for _, x := range comparison.Changes {
 		observed += fmt.Sprintf("; %s %+.0f%%", x.ID, 100*(x.New.Median/x.Base.Median-1))

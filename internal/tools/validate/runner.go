@@ -104,13 +104,15 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 		}
 		return nil
 	}
-	if r.work, err = os.MkdirTemp("", "storebench-validate-"); err != nil {
+	r.work, err = os.MkdirTemp("", "storebench-validate-")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.work)) }()
 
 	printHeader(out, "case", "run", "expected", "observed", "result")
-	total, count := r.runs*len(cases), map[grade]int{}
+	total := r.runs * len(cases)
+	count := map[grade]int{}
 	// Runs are the outer loop, so that a noisy hour does not fall on a single case.
 	for n := 1; n <= r.runs; n++ {
 		for _, c := range cases {
@@ -122,7 +124,8 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 			if err != nil {
 				fmt.Fprintf(log, "%s, run %d: %v\n", c.name, n, err)
 				a.observed, _, _ = strings.Cut(err.Error(), "\n")
-				a.grade, result = wrong, "**error**"
+				a.grade = wrong
+				result = "**error**"
 			}
 			count[a.grade]++
 			printRow(out, c.name, fmt.Sprint(n), c.expected, a.observed, result)

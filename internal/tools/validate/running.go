@@ -111,7 +111,8 @@ func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []stri
 		config.Program, err = r.natsServerPath(ctx)
 	} else {
 		install := command(ctx, "go", "install", "github.com/nats-io/nats-server/v2@"+c.version)
-		install.Env, config.Program = append(os.Environ(), "CGO_ENABLED=0", "GOBIN="+t.dir), filepath.Join(t.dir, "nats-server")
+		install.Env = append(os.Environ(), "CGO_ENABLED=0", "GOBIN="+t.dir)
+		config.Program = filepath.Join(t.dir, "nats-server")
 		_, err = output(install)
 	}
 	if err == nil && c.secure {
@@ -137,7 +138,8 @@ func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []stri
 // observe compares the verdict and its cause with the case.
 func (c runningCase) observe(run *results.Run) observation {
 	v := evaluate.Run(run)
-	text, expected := strings.ToUpper(v.Status.String()), c.cause == "" && v.Status == results.Pass
+	text := strings.ToUpper(v.Status.String())
+	expected := c.cause == "" && v.Status == results.Pass
 	if problems := v.Problems(); len(problems) > 0 {
 		found := cmp.Or(problems[0].Cause, &cause.Cause{Name: cause.Name(problems[0].ID())})
 		servers := strings.Join(found.Servers, ", ")

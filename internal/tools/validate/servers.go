@@ -92,9 +92,11 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		if err != nil {
 			return err
 		}
-		c.volumes[i], c.closers = v, append(c.closers, v)
+		c.volumes[i] = v
+		c.closers = append(c.closers, v)
 		queue, err := spec.disk.setQueue(v)
-		if c.closers = append(c.closers, queue); err != nil {
+		c.closers = append(c.closers, queue)
+		if err != nil {
 			return err
 		}
 		opts.Stores[i] = c.store(i)
@@ -106,9 +108,11 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		if err != nil {
 			return err
 		}
-		opts.Logs[i], c.closers = log, append(c.closers, log)
+		opts.Logs[i] = log
+		c.closers = append(c.closers, log)
 	}
-	if c.Cluster, err = testcluster.Start(ctx, opts); err != nil {
+	c.Cluster, err = testcluster.Start(ctx, opts)
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)

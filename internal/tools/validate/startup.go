@@ -102,8 +102,10 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 	ready, err := lastStartTime(servers.logs[0])
 	observed := fmt.Sprintf("reported %.1f s, set by the %s; real: ready after %.1f s, healthy after %.1f s",
 		reported.Seconds, setBy(reported.CPUBound()), ready.Seconds(), healthy.Seconds())
-	ratio, sameCause := reported.Seconds/ready.Seconds(), reported.CPUBound() == c.cpuBound
-	near, harmless := math.Abs(ratio-1) <= startupTolerance, ratio*harmlessUnderstatement > 1
+	ratio := reported.Seconds / ready.Seconds()
+	sameCause := reported.CPUBound() == c.cpuBound
+	near := math.Abs(ratio-1) <= startupTolerance
+	harmless := ratio*harmlessUnderstatement > 1
 	return observation{observed, gradeOf(near && sameCause, harmless && sameCause)}, err
 }
 

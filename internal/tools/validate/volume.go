@@ -70,14 +70,16 @@ func (v *volume) setUp(ctx context.Context, s volumeSpec) error {
 	case fuseFS, tmpFS, volatileOverlayFS:
 		block.Preallocate = false
 	default:
-		block.FS, block.Faults = s.fs, faults
+		block.FS = s.fs
+		block.Faults = faults
 	}
 	disk, err := faultfs.NewBlock(ctx, block)
 	if err := v.add(disk, err); err != nil {
 		return err
 	}
 	queue, err := s.setQueue(disk)
-	if v.closers = append(v.closers, queue); err != nil {
+	v.closers = append(v.closers, queue)
+	if err != nil {
 		return err
 	}
 	switch s.fs {
@@ -129,7 +131,8 @@ func (s volumeSpec) setQueue(disk *faultfs.Block) (saved savedFiles, err error) 
 		path := filepath.Join("/sys/block", filepath.Base(disk.Device()), "queue", name)
 		old, err := os.ReadFile(path)
 		if err == nil {
-			saved[path], err = old, os.WriteFile(path, []byte(value), 0)
+			saved[path] = old
+			err = os.WriteFile(path, []byte(value), 0)
 		}
 		if err != nil {
 			return saved, err
@@ -147,7 +150,8 @@ type mountPoint interface {
 // add makes a new mount the top of the volume.
 func (v *volume) add(m mountPoint, err error) error {
 	if err == nil {
-		v.dir, v.closers = m.Path(), append(v.closers, m)
+		v.dir = m.Path()
+		v.closers = append(v.closers, m)
 	}
 	return err
 }
