@@ -34,7 +34,8 @@ func redactCredentials(text string, args []string) string {
 		}
 		for _, pattern := range credentialPatterns {
 			if m := pattern.FindStringSubmatch(arg); m != nil {
-				secret, hidden := m[1]+m[2]+m[3], m[1]+"…"+m[3]
+				secret := m[1] + m[2] + m[3]
+				hidden := m[1] + "…" + m[3]
 				quoted := strconv.Quote(secret) // as printed by %q
 				text = strings.NewReplacer(secret, hidden, quoted[1:len(quoted)-1], hidden).Replace(text)
 			}

@@ -61,7 +61,8 @@ func (c cluster) busiest() (found Found, err error) {
 		}
 		return sum
 	}
-	if found = slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(score(a), score(b)) }); len(c) > 1 {
+	found = slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(score(a), score(b)) })
+	if len(c) > 1 {
 		found.Notes[0] += fmt.Sprintf("; the busiest of %d servers", len(c))
 	}
 	if found.peers > len(c) {

@@ -40,7 +40,10 @@ func (m member) lag(messages float64) time.Duration {
 // resembles reports whether two streams belong in one group: they have the same settings, and their msg/s,
 // throughput and stored bytes are within a factor of two, or too small to matter.
 func (m member) resembles(other member) bool {
-	near := func(a, b, negligible float64) bool { return max(a, b) <= 2*max(negligible, min(a, b)) }
+	near := func(a, b, negligible float64) bool {
+		smaller, larger := min(a, b), max(a, b)
+		return larger <= 2*max(negligible, smaller)
+	}
 	a, b := m.settings, other.settings
 	sameSettings := a.Replicas == b.Replicas && a.Config == b.Config && slices.Equal(a.NotCovered, b.NotCovered)
 	sameRate := (m.rate == 0) == (other.rate == 0) && near(m.rate, other.rate, 0.5)
@@ -117,7 +120,8 @@ func (f *Found) addGroups(members []member) error {
 	for _, m := range members {
 		i := slices.IndexFunc(groups, func(g []member) bool { return g[0].resembles(m) })
 		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
+			i = len(groups)
+			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], m)
 	}
@@ -137,7 +141,8 @@ func (f *Found) addGroups(members []member) error {
 			const length = 28 // leaves space for a number
 			name := invalidInName.ReplaceAllString(cmp.Or(members[0].Name, "stream"), "_")
 			g.Name = fmt.Sprintf("%.*s%s", length-len(suffix), name, suffix)
-			if uses[g.Name]++; uses[g.Name] > 1 {
+			uses[g.Name]++
+			if uses[g.Name] > 1 {
 				g.Name += fmt.Sprint(".", uses[g.Name])
 			}
 		}
@@ -156,7 +161,9 @@ func newGroup(members []member) workload.StreamGroup {
 	var bytes, weights float64
 	for _, m := range members {
 		weight := cmp.Or(m.rate, 1)
-		g.Rate, bytes, weights = g.Rate+m.rate, bytes+weight*m.size, weights+weight
+		g.Rate += m.rate
+		bytes += weight * m.size
+		weights += weight
 		if g.Config.MaxMsgsPerSubject > 0 {
 			g.Keys += max(1, m.State.Subjects)
 		}
@@ -170,7 +177,8 @@ func newGroup(members []member) workload.StreamGroup {
 // stream's oldest message has reached max_age, its bytes are better evidence than a rate of a few seconds. Few
 // subjects ever reach a limit per subject.
 func setStored(g *workload.StreamGroup, members []member) {
-	maxAge, bytes := time.Duration(g.Config.MaxAge), 0.0
+	maxAge := time.Duration(g.Config.MaxAge)
+	bytes := 0.0
 	full := maxAge > 0 && !g.Config.RemovesOnAck()
 	for _, m := range members {
 		bytes += float64(m.State.Bytes)
@@ -226,7 +234,8 @@ func (f *Found) addConsumers(g *workload.StreamGroup, members []member) error {
 			if err != nil {
 				return fmt.Errorf("consumer %s of stream %s: %w", c.Name, m.Name, err)
 			}
-			f.unknownKeys, g.NotCovered = append(f.unknownKeys, unknown...), settings.NotCovered
+			f.unknownKeys = append(f.unknownKeys, unknown...)
+			g.NotCovered = settings.NotCovered
 			r := reader{config: settings.FirstConsumers().Config, share: m.share(c, sampled, average), rate: m.rate}
 			// An ephemeral consumer has one replica by default (ConsumerConfig.replicas in nats-server).
 			ephemeral := r.config.Replicas == 0 && c.Config.Settings["durable_name"] == nil
@@ -253,7 +262,9 @@ func (f *Found) addConsumers(g *workload.StreamGroup, members []member) error {
 	}
 	if isQueue && len(g.Consumers) > 0 {
 		c := &g.Consumers[0]
-		c.Count, c.Fanout, c.Config.AckPolicy = c.Count+counted.Count, 0, ""
+		c.Count += counted.Count
+		c.Fanout = 0
+		c.Config.AckPolicy = ""
 	} else if counted.Count > 0 {
 		g.Consumers = append(g.Consumers, counted)
 	}
@@ -271,12 +282,14 @@ func newConsumerGroup(g workload.StreamGroup, readers []reader) workload.Consume
 		if g.Rate > 0 {
 			r.share *= r.rate / g.Rate * float64(g.Count)
 		}
-		if shares += r.share; r.class().lagging {
+		shares += r.share
+		if r.class().lagging {
 			c.Lag = max(c.Lag, units.Duration(r.lag.Round(time.Second)))
 		}
 	}
 	const minFanout = 0.001 // 0 would be the default, 1
 	fanout := min(shares, float64(c.Count)) / float64(min(c.Count, g.Count))
-	c.Fanout = min(max(minFanout, units.RoundSignificant(fanout, 3)), float64(c.Count))
+	fanout = max(minFanout, units.RoundSignificant(fanout, 3))
+	c.Fanout = min(fanout, float64(c.Count))
 	return c
 }

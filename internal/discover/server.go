@@ -61,7 +61,8 @@ func (s *stream) replaces(old *stream) bool {
 
 // addJsz adds a sample of all streams. It reports whether each of them has its configuration.
 func (s *Server) addJsz(j *monitor.Jsz) (complete bool) {
-	s.total, s.Sync = j.Streams, new(workload.SyncInterval(j.Config.SyncInterval))
+	s.total = j.Streams
+	s.Sync = new(workload.SyncInterval(j.Config.SyncInterval))
 	if j.Meta != nil {
 		s.peers = j.Meta.Size
 	}

@@ -81,21 +81,24 @@ func (src Source) Name() string {
 
 // Find discovers the workload, and calls report with progress messages.
 func (src Source) Find(ctx context.Context, report func(string, ...any)) (found Found, err error) {
-	location, kind := src.Locations[0], kindOf(src.Locations[0])
+	location := src.Locations[0]
+	kind := kindOf(location)
 	differs := func(other string) bool { return kindOf(other) != kind || kind > monitoringPort }
 	if slices.ContainsFunc(src.Locations[1:], differs) {
 		return found, cmderr.Usagef("several sources must be all existing files, or all monitoring ports")
 	}
 	switch kind {
 	case file:
-		if found, err = fromFiles(src.Locations); !errors.Is(err, errContext) || len(src.Locations) > 1 {
+		found, err = fromFiles(src.Locations)
+		if !errors.Is(err, errContext) || len(src.Locations) > 1 {
 			return found, cmderr.AsUsage(err)
 		}
 		found, err = fromAccount(ctx, monitor.Login{Context: location}, report)
 	case monitoringPort:
 		servers := make([]*monitor.Server, len(src.Locations))
 		for i, address := range src.Locations {
-			if servers[i], err = monitor.NewServer(address); err != nil {
+			servers[i], err = monitor.NewServer(address)
+			if err != nil {
 				return found, cmderr.AsUsage(err)
 			}
 		}
@@ -115,7 +118,8 @@ func (src Source) Find(ctx context.Context, report func(string, ...any)) (found 
 // fromServers samples the servers and returns the busiest of those that respond.
 func fromServers(ctx context.Context, endpoints []*monitor.Server, report func(string, ...any)) (Found, error) {
 	report("sampling streams for %v", SampleInterval)
-	servers, errs := make([]Server, len(endpoints)), make([]error, len(endpoints))
+	servers := make([]Server, len(endpoints))
+	errs := make([]error, len(endpoints))
 	var wg sync.WaitGroup
 	for i, s := range endpoints {
 		wg.Go(func() { errs[i] = servers[i].sample(ctx, s) })
@@ -146,7 +150,8 @@ func (s *Server) sample(ctx context.Context, endpoint *monitor.Server) error {
 		sleep(ctx, wait)
 		listCtx, cancel := context.WithTimeout(ctx, listTimeout)
 		jsz, err := endpoint.Jsz(listCtx)
-		if cancel(); err != nil || jsz.Streams == 0 {
+		cancel()
+		if err != nil || jsz.Streams == 0 {
 			return err
 		}
 		s.addJsz(jsz)
@@ -198,7 +203,8 @@ func fromStreams(ctx context.Context, client *monitor.Conn, report func(string, 
 		listCtx, cancel := context.WithTimeout(ctx, listTimeout)
 		at := time.Now()
 		streams, missing, err := client.Streams(listCtx)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return found, err
 		}
 		sampled.addAccount(name, streams, at)
@@ -207,7 +213,8 @@ func fromStreams(ctx context.Context, client *monitor.Conn, report func(string, 
 	for _, s := range sampled {
 		s.Version = version
 	}
-	if found, err = sampled.busiest(); err != nil {
+	found, err = sampled.busiest()
+	if err != nil {
 		return found, err
 	}
 	found.noteNames("skipped, not responding", unreachable)

@@ -39,7 +39,8 @@ var readFileTask = worker.Define("read-file", sendFile)
 func (t File) Open(ctx context.Context, idleTimeout time.Duration) (io.ReadCloser, error) {
 	var inherited []*os.File
 	if t.Handle != nil {
-		t.Inherited, inherited = true, []*os.File{t.Handle}
+		t.Inherited = true
+		inherited = []*os.File{t.Handle}
 	}
 	p, err := readFileTask.Start(t.Name, t, inherited...)
 	if err != nil {

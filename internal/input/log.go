@@ -93,7 +93,8 @@ func (l Log) Open(ctx context.Context) (io.ReadCloser, error) {
 	f, isFile := l.Stdin.(*os.File)
 	redirected := number == 0 && isFile && isRegular(f)
 	if redirected && runtime.GOOS != "windows" {
-		t.Name, t.Handle = "stdin", f
+		t.Name = "stdin"
+		t.Handle = f
 		return t.Open(ctx, l.IdleTimeout)
 	}
 	if l.Name == "-" {

@@ -152,7 +152,8 @@ func (c *Check) runJob(ctx context.Context, v *jobState) {
 // await polls a job until it has ended or timed out, and fetches its run. It returns why the run is
 // missing, or the zero Problem.
 func (c *Check) await(ctx context.Context, v *jobState) Problem {
-	created, lastResponse := time.Now(), time.Now()
+	created := time.Now()
+	lastResponse := time.Now()
 	deadline := time.Duration(*v.job.Object.Spec.ActiveDeadlineSeconds) * time.Second
 	for fetches := 0; ; {
 		err := c.poll(ctx, v)
@@ -197,7 +198,8 @@ func (c *Check) await(ctx context.Context, v *jobState) Problem {
 func (c *Check) poll(ctx context.Context, v *jobState) error {
 	s, err := c.Cluster.Status(ctx, v.job)
 	if err == nil {
-		s.Node, s.Volume = cmp.Or(s.Node, v.status.Node), cmp.Or(s.Volume, v.status.Volume)
+		s.Node = cmp.Or(s.Node, v.status.Node)
+		s.Volume = cmp.Or(s.Volume, v.status.Volume)
 		v.status = s
 	}
 	return err
@@ -226,7 +228,8 @@ func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem Problem, ret
 	}
 	path, err := c.Save(ctx, c.Dir, run)
 	if err != nil {
-		path, v.saveErr = "", err
+		path = ""
+		v.saveErr = err
 	}
 	v.run = new(compare.NewSource(run, path))
 	if v.status.ExitCode == exitInterrupted { // the run is partial

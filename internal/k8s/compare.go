@@ -44,7 +44,8 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 	if err := c.CleanupErr(); err != nil {
 		warnings = append(warnings, strings.Split(c.ErrorText(err), "\n")...)
 	}
-	comparison.Warnings, comparison.Hints = slices.Compact(warnings), c.RetainedVolumes()
+	comparison.Warnings = slices.Compact(warnings)
+	comparison.Hints = c.RetainedVolumes()
 	if len(files) > 0 {
 		comparison.Hints = append(comparison.Hints, compare.Hint{Purpose: "For details", Command: c.detailsCommand(files)})
 	}

@@ -73,7 +73,9 @@ func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) ([]byte,
 	var stderr stderrBuffer
 	defer time.AfterFunc(stderrDelay, stderr.forward).Stop()
 	cmd := exec.CommandContext(ctx, path, slices.Concat(k.Flags, args)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(stdin), &out, &stderr
+	cmd.Stdin = bytes.NewReader(stdin)
+	cmd.Stdout = &out
+	cmd.Stderr = &stderr
 	cmd.WaitDelay = interruptTimeout
 	if runtime.GOOS != "windows" { // Windows cannot send an interrupt
 		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
@@ -118,7 +120,8 @@ var logPrefix = regexp.MustCompile(`^([EWI]\d{4}|Warning:) `)
 func errorMessage(stderr string) string {
 	var lines []string
 	for line := range strings.SplitSeq(stderr, "\n") {
-		if line = strings.TrimSpace(line); line != "" && !logPrefix.MatchString(line) && !slices.Contains(lines, line) {
+		line = strings.TrimSpace(line)
+		if line != "" && !logPrefix.MatchString(line) && !slices.Contains(lines, line) {
 			lines = append(lines, strings.TrimPrefix(line, "error: "))
 		}
 	}
@@ -137,7 +140,7 @@ func (k Kubectl) get(ctx context.Context, list any, args ...string) error {
 	return nil
 }
 
-// StorageClass is a storage class.
+// StorageClass holds the fields of a Kubernetes StorageClass that this package reads.
 type StorageClass struct {
 	Metadata          Metadata `json:"metadata"`
 	Provisioner       string   `json:"provisioner"`

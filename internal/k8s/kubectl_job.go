@@ -100,7 +100,9 @@ func (k Kubectl) Status(ctx context.Context, job manifest.Job) (JobStatus, error
 	if err != nil {
 		return JobStatus{}, err
 	}
-	object, pod, claim := list.find("Job"), list.find("Pod"), list.find("PersistentVolumeClaim")
+	object := list.find("Job")
+	pod := list.find("Pod")
+	claim := list.find("PersistentVolumeClaim")
 	if object == nil {
 		return JobStatus{State: Ended, Problem: Problem{Message: "the job was deleted"}}, nil
 	}
@@ -152,14 +154,17 @@ func podStatus(pod *object) JobStatus {
 	s := JobStatus{Pod: pod.Metadata.Name, Node: pod.Spec.NodeName}
 	for _, c := range pod.Status.ContainerStatuses {
 		ended := c.State.Terminated
-		if c.Name != manifest.Container || c.State.Running == nil && ended == nil {
+		notStarted := c.State.Running == nil && ended == nil
+		if c.Name != manifest.Container || notStarted {
 			continue
 		}
 		s.State = Running
 		if ended == nil {
 			continue
 		}
-		s.State, s.Message, s.ExitCode = Ended, strings.TrimSpace(ended.Message), ended.ExitCode
+		s.State = Ended
+		s.Message = strings.TrimSpace(ended.Message)
+		s.ExitCode = ended.ExitCode
 		if ended.Reason == "OOMKilled" {
 			s.Problem = Problem{Message: "the container exceeded its memory limit (OOMKilled)", Fix: "raise resources.limits.memory with --overrides"}
 		}
@@ -248,7 +253,8 @@ func (k Kubectl) deleteAndWait(ctx context.Context, job manifest.Job) error {
 		case err == nil:
 			failures = 0
 		default:
-			if failures++; failures == maxDeleteFailures || isForbidden(err) {
+			failures++
+			if failures == maxDeleteFailures || isForbidden(err) {
 				return err
 			}
 		}

@@ -75,13 +75,19 @@ type HeadroomBar struct{ Left, Width int }
 // HeadroomBar places the headroom of a row on a logarithmic axis from 0.1× to 1,000×. It returns nil if
 // the headroom is unknown.
 func (p Part) HeadroomBar(row int) *HeadroomBar {
-	const decades, below, threshold = 4, 1, 25
+	const (
+		decades      = 4  // on the axis
+		decadesBelow = 1  // to the left of the threshold
+		threshold    = 25 // its position, in percent of the axis
+	)
 	x := p.Headroom[row]
 	if math.IsNaN(x) {
 		return nil
 	}
-	at := int(math.Round(100 * min(1, max(0, (math.Log10(x)+below)/decades))))
-	return &HeadroomBar{Left: min(at, threshold), Width: max(1, max(at, threshold)-min(at, threshold))}
+	fraction := max(0, (math.Log10(x)+decadesBelow)/decades)
+	at := int(math.Round(100 * min(1, fraction)))
+	left, right := min(at, threshold), max(at, threshold)
+	return &HeadroomBar{Left: left, Width: max(1, right-left)}
 }
 
 // Bar is one bucket of a strip in SVG coordinates.

@@ -231,21 +231,27 @@ func selectCells(row []string, group []int) (selected table.Row) {
 // columnConfigs aligns the columns in group and narrows the text columns to fit width: from the right,
 // or from the left if KeepTogether is set.
 func (p Part) columnConfigs(group []int, width int) []table.ColumnConfig {
-	widths, excess := p.columnWidths(), -width-columnGap
+	widths := p.columnWidths()
+	excess := -width - columnGap
 	configs := make([]table.ColumnConfig, len(group))
 	for n, c := range group {
 		excess += widths[c] + columnGap
-		if configs[n].Number = n + 1; !p.IsText(c) {
+		configs[n].Number = n + 1
+		if !p.IsText(c) {
 			configs[n].Align, configs[n].AlignHeader = text.AlignRight, text.AlignRight
 		}
 	}
-	order, minWidth := slices.Backward(group), minColumnWidth
+	order := slices.Backward(group)
+	minWidth := minColumnWidth
 	if p.KeepTogether {
-		order, minWidth = slices.All(group), minCompactColumnWidth
+		order = slices.All(group)
+		minWidth = minCompactColumnWidth
 	}
 	for n, c := range order {
 		if shrink := min(excess, widths[c]-minWidth); shrink > 0 && p.IsText(c) {
-			configs[n].WidthMax, configs[n].WidthMaxEnforcer, excess = widths[c]-shrink, text.WrapSoft, excess-shrink
+			configs[n].WidthMax = widths[c] - shrink
+			configs[n].WidthMaxEnforcer = text.WrapSoft
+			excess -= shrink
 		}
 	}
 	return configs
@@ -261,7 +267,8 @@ func (p Part) columnGroups(width int) [][]int {
 
 // groupColumns implements columnGroups for text wrapped at wrapAt.
 func (p Part) groupColumns(wrapAt, width int) (groups [][]int) {
-	widths, used := p.columnWidths(), width
+	widths := p.columnWidths()
+	used := width
 	for c := range widths {
 		if p.IsText(c) {
 			widths[c] = min(widths[c], wrapAt)
@@ -270,7 +277,8 @@ func (p Part) groupColumns(wrapAt, width int) (groups [][]int) {
 			continue
 		}
 		if used+columnGap+widths[c] > width {
-			groups, used = append(groups, []int{0}), widths[0]
+			groups = append(groups, []int{0})
+			used = widths[0]
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], c)
 		used += columnGap + widths[c]
@@ -283,7 +291,8 @@ func newTable() table.Writer {
 	t := table.NewWriter()
 	t.SetStyle(table.StyleLight)
 	t.Style().Options = table.Options{SeparateHeader: true}
-	t.Style().Box.PaddingLeft, t.Style().Box.PaddingRight = "", strings.Repeat(" ", columnGap)
+	t.Style().Box.PaddingLeft = ""
+	t.Style().Box.PaddingRight = strings.Repeat(" ", columnGap)
 	t.Style().Format.Header = text.FormatDefault
 	return t
 }
@@ -295,7 +304,8 @@ func (r StripRow) Max() int64 { return max(1, slices.Max(r.Counts)) }
 
 // Bar draws the row as a sparkline.
 func (r StripRow) Bar() string {
-	peak, drawn := r.Max(), make([]rune, len(r.Counts))
+	peak := r.Max()
+	drawn := make([]rune, len(r.Counts))
 	for i, n := range r.Counts {
 		drawn[i] = barLevels[(n*int64(len(barLevels)-1)+peak-1)/peak]
 	}

@@ -108,7 +108,8 @@ func (d directory) writeSynced(name string, data []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	return nil

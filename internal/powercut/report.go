@@ -96,7 +96,8 @@ func (v Verification) operationsPart() page.Part {
 		for _, o := range c.Kinds {
 			i := slices.IndexFunc(totals, func(total Outcome) bool { return total.Kind == o.Kind })
 			if i < 0 {
-				i, totals = len(totals), append(totals, Outcome{Kind: o.Kind, Title: o.Title})
+				i = len(totals)
+				totals = append(totals, Outcome{Kind: o.Kind, Title: o.Title})
 			}
 			totals[i].Checked += o.Checked
 			totals[i].Missing += o.Missing

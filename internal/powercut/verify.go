@@ -262,12 +262,14 @@ func evaluate(c TestResult, seen evidence, t *Test) TestResult {
 
 // markInconclusive returns c with the status Inconclusive and a formatted reason.
 func markInconclusive(c TestResult, format string, args ...any) TestResult {
-	c.Status, c.Reason = Inconclusive, fmt.Sprintf(format, args...)
+	c.Status = Inconclusive
+	c.Reason = fmt.Sprintf(format, args...)
 	return c
 }
 
 // markLost returns c with the status Lost and a formatted reason.
 func markLost(c TestResult, format string, args ...any) TestResult {
-	c.Status, c.Reason = Lost, fmt.Sprintf(format, args...)
+	c.Status = Lost
+	c.Reason = fmt.Sprintf(format, args...)
 	return c
 }

@@ -115,7 +115,8 @@ func TestVerify(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := v.verify(t.Context(), test)
-		if err = errors.Join(err, held.Release()); err != nil || c.Status != Inconclusive || !strings.Contains(c.Reason, "still running") {
+		err = errors.Join(err, held.Release())
+		if err != nil || c.Status != Inconclusive || !strings.Contains(c.Reason, "still running") {
 			t.Errorf("verify() = %s, %q, %v; want inconclusive, still running", c.Status, c.Reason, err)
 		}
 	})
@@ -131,7 +132,8 @@ func TestDeviceCache(t *testing.T) {
 	}{{5, true, controlRetained}, {5, false, controlLost}, {5.1, true, controlUnknown}, {5.1, false, controlUnknown}} {
 		test.Durable["rename"] = History{{tt.last, 9}}
 		var seen evidence
-		if seen.addControl(deviceCache, tt.retained, test); seen.device != tt.want {
+		seen.addControl(deviceCache, tt.retained, test)
+		if seen.device != tt.want {
 			t.Errorf("%+v: device cache state = %q", tt, seen.device)
 		}
 	}

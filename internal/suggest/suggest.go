@@ -17,7 +17,9 @@ func Nearest(word string, known []string) string {
 	if len(w) == 0 || len(w) > maxSuggestLength {
 		return ""
 	}
-	best, bestDistance := "", min(max(1, len(w)/3), len(w)-1)+1
+	maxDistance := max(1, len(w)/3)
+	maxDistance = min(maxDistance, len(w)-1) // a single letter is not a typo of every other
+	best, bestDistance := "", maxDistance+1
 	for _, k := range known {
 		if d := editDistance(w, []rune(strings.ToLower(k))); d < bestDistance {
 			best, bestDistance = k, d

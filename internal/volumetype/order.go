@@ -35,7 +35,8 @@ func (t Type) Order(need Need, minBytes int64) (Order, *Shortfall) {
 		sizeAt := func(i int) float64 { return float64((from + int64(i)) * gibibyte) }
 		shortAt := func(i int) *Shortfall { return tier.limits(sizeAt(i)).shortfall(t.orderable(tier, need, sizeAt(i))) }
 		i := sort.Search(int(to-from), func(i int) bool { return shortAt(i) == nil })
-		if short = shortAt(i); short == nil {
+		short = shortAt(i)
+		if short == nil {
 			order := Order{Size: int64(sizeAt(i)), Limits: tier.limits(sizeAt(i))}
 			if tier.Name != "" { // it is billed as a whole
 				order.Size = int64(tier.MaxSize)

@@ -130,7 +130,8 @@ func (o Options) build(j *Job) error {
 	if i < 0 || !isOnlyEphemeral(pod.Spec.Volumes[i].VolumeSource) {
 		return fmt.Errorf("--overrides: the volume %q must remain an ephemeral claim", dataVolume)
 	}
-	claim, container := pod.Spec.Volumes[i].Ephemeral.VolumeClaimTemplate, findContainer(&pod.Spec)
+	claim := pod.Spec.Volumes[i].Ephemeral.VolumeClaimTemplate
+	container := findContainer(&pod.Spec)
 	if !slices.ContainsFunc(container.VolumeMounts, func(m core.VolumeMount) bool { return m.Name == dataVolume && m.MountPath == DataDir }) {
 		return fmt.Errorf("--overrides: the volume %q must remain mounted at %s", dataVolume, DataDir)
 	}
@@ -142,7 +143,8 @@ func (o Options) build(j *Job) error {
 	if o.Run != "" {
 		labels[RunLabel] = o.Run
 	}
-	pod.Labels, claim.Labels = mergeMaps(pod.Labels, labels), mergeMaps(claim.Labels, labels)
+	pod.Labels = mergeMaps(pod.Labels, labels)
+	claim.Labels = mergeMaps(claim.Labels, labels)
 	claim.Spec.StorageClassName = new(j.Class)
 	switch {
 	case claim.Spec.VolumeName != "", claim.Annotations[core.BetaStorageClassAnnotation] != "":
@@ -172,7 +174,8 @@ func (o Options) build(j *Job) error {
 	}
 	container.Args = append(args, o.Args...)
 
-	j.ClaimBytes, j.MemoryBytes = claim.Spec.Resources.Requests.Storage().Value(), container.Resources.Limits.Memory().Value()
+	j.ClaimBytes = claim.Spec.Resources.Requests.Storage().Value()
+	j.MemoryBytes = container.Resources.Limits.Memory().Value()
 	if j.MemoryBytes == 0 && pod.Spec.Resources != nil {
 		j.MemoryBytes = pod.Spec.Resources.Limits.Memory().Value()
 	}

@@ -33,7 +33,9 @@ func applyOverrides(pod core.PodTemplateSpec, overrides []byte) (core.PodTemplat
 	if err := checkPatched(pod.Spec, patched.Spec); err != nil {
 		return pod, fmt.Errorf("--overrides: %w", err)
 	}
-	pod.Labels, pod.Annotations, pod.Spec = patched.Labels, patched.Annotations, patched.Spec
+	pod.Labels = patched.Labels
+	pod.Annotations = patched.Annotations
+	pod.Spec = patched.Spec
 	return pod, nil
 }
 
