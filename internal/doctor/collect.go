@@ -12,10 +12,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/doctor/diagnosis"
-	"storebench/internal/doctor/machine"
-	"storebench/internal/doctor/memory"
 	"storebench/internal/doctor/servers"
-	"storebench/internal/doctor/store"
 	"storebench/internal/input"
 	"storebench/internal/nats/heap"
 	"storebench/internal/sys/sampling"
@@ -43,7 +40,8 @@ func (o *Options) Collect(ctx context.Context) (*Evidence, error) {
 // run runs the stages in order, so that none measures the load of another. Once a worker stops
 // responding the remaining stages start at once, so that the timeouts of a hung volume overlap.
 func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
-	parts, errs := make([]Evidence, len(stages)), make([]error, len(stages))
+	parts := make([]Evidence, len(stages))
+	errs := make([]error, len(stages))
 	done := make([]chan struct{}, len(stages))
 	for i, collect := range stages {
 		done[i] = make(chan struct{})
@@ -60,7 +58,8 @@ func (o *Options) run(ctx context.Context, e *Evidence, stages []stage) error {
 		}
 	}
 	for i := range stages {
-		if <-done[i]; errs[i] != nil {
+		<-done[i]
+		if errs[i] != nil {
 			return errs[i]
 		}
 		e.merge(&parts[i])
@@ -81,7 +80,8 @@ func (o *Options) correlate(e *Evidence) {
 		return
 	}
 	if varz := e.Servers[0].After.Varz; varz != nil {
-		e.Heaps[0].Name, e.Heaps[0].Resident = e.Servers[0].Name(), varz.Memory
+		e.Heaps[0].Name = e.Servers[0].Name()
+		e.Heaps[0].Resident = varz.Memory
 	}
 }
 
@@ -117,7 +117,7 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 	if err != nil {
 		return err
 	}
-	e.Machine = &machine.Facts{Volume: volume}
+	e.Machine = &MachineFacts{Volume: volume}
 	if volume.Device.Name != "" && !volume.Unresponsive {
 		sampler := sampling.StartSampler(volume.Device.Name)
 		select {
@@ -125,9 +125,10 @@ func (o *Options) examineMachine(ctx context.Context, e *Evidence) error {
 		case <-ctx.Done():
 		}
 		stats, elapsed := sampler.Lap()
-		e.Machine.Device, e.Machine.Interval = stats.Device, elapsed
+		e.Machine.Device = stats.Device
+		e.Machine.Interval = elapsed
 	}
-	e.Machine.Host = machineFacts(ctx, volume.Devices())
+	e.Machine.Host = hostFacts(ctx, volume.Devices())
 	return nil
 }
 
@@ -138,7 +139,8 @@ func (o *Options) listStore(ctx context.Context, e *Evidence) error {
 		return nil
 	}
 	var err error
-	if e.Store, err = store.List(ctx, o.Store); err != nil {
+	e.Store, err = listStoreInWorker(ctx, o.Store)
+	if err != nil {
 		e.Gaps = append(e.Gaps, newGap(diagnosis.Store, o.Store, err))
 	}
 	return nil
@@ -175,16 +177,16 @@ func (o *Options) readHeaps(ctx context.Context, e *Evidence) error {
 }
 
 // readHeap reads a heap profile from a file or a profiling port.
-func readHeap(ctx context.Context, name string) (*memory.Profile, error) {
+func readHeap(ctx context.Context, name string) (*HeapProfile, error) {
 	if u, isURL := httpURL(name); isURL {
-		return memory.Fetch(ctx, u)
+		return fetchHeapProfile(ctx, u)
 	}
 	in, err := input.Open(ctx, name, "heap profile")
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	p, err := memory.Read(name, in)
+	p, err := parseHeapProfile(name, in)
 	if err == nil {
 		p.Name = profileSuffix.ReplaceAllString(filepath.Base(name), "")
 	}

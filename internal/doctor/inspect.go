@@ -24,8 +24,8 @@ const (
 	hostMargin    = 500 * time.Millisecond // the worker stops this much earlier, to report what it has
 )
 
-// machineFacts returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
-func machineFacts(ctx context.Context, devices []string) host.Facts {
+// hostFacts returns the facts of the machine and the given block devices. Failures are in its ReadFailures.
+func hostFacts(ctx context.Context, devices []string) host.Facts {
 	machine, err := hostTask.Call(ctx, "facts", devices, worker.Timeouts{Total: hostTimeout})
 	if err != nil {
 		machine.ReadFailures = append(machine.ReadFailures, host.ReadFailure{Item: "machine's state", Reason: err.Error(), Incomplete: true})
@@ -47,7 +47,8 @@ func volumeWithTimeout(ctx context.Context, dir string, timeout time.Duration) (
 	switch {
 	case errors.Is(err, errSlow):
 		// Under CPU contention this deadline can precede the idle timeout, so the volume may be hung.
-		vol.Path, vol.Incomplete = cmp.Or(vol.Path, dir), true
+		vol.Path = cmp.Or(vol.Path, dir)
+		vol.Incomplete = true
 		vol.Notes = append(vol.Notes, fmt.Sprintf("the inspection did not finish within %v: the volume is slow or hung, or the machine is overloaded", timeout))
 		return vol, nil
 	case errors.Is(err, worker.ErrTimeout) && vol.Path != "":

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"storebench/internal/escape"
-	"storebench/internal/k8s/kubectl"
 	"storebench/results/compare"
 )
 
@@ -45,7 +44,8 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 	if err := c.CleanupErr(); err != nil {
 		warnings = append(warnings, strings.Split(c.ErrorText(err), "\n")...)
 	}
-	comparison.Warnings, comparison.Hints = slices.Compact(warnings), c.RetainedVolumes()
+	comparison.Warnings = slices.Compact(warnings)
+	comparison.Hints = c.RetainedVolumes()
 	if len(files) > 0 {
 		comparison.Hints = append(comparison.Hints, compare.Hint{Purpose: "For details", Command: c.detailsCommand(files)})
 	}
@@ -62,7 +62,7 @@ func trimBuildMetadata(version string) string {
 // reclaim policy is unknown, the command looks for the volume.
 func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 	for _, v := range c.volumes {
-		i := slices.IndexFunc(c.Classes, func(class kubectl.Class) bool { return class.Metadata.Name == v.job.Class })
+		i := slices.IndexFunc(c.Classes, func(class StorageClass) bool { return class.Metadata.Name == v.job.Class })
 		switch pv := v.status.Volume; {
 		case pv == "":
 		case i < 0:
