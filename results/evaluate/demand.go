@@ -62,8 +62,9 @@ func DemandOf(rec *results.Recording) *Demand {
 
 // saturates reports whether the IOPS that the device completed under the workload were all that it could deliver.
 func saturates(rec *results.Recording, iops float64) bool {
+	stalled := func(r measure.Reading) bool { return r.Latency != nil && r.Latency.Max() >= measure.StallSeconds }
 	share := saturatedShare
-	if rec.Rounds.Readings(metrics.BlockWrite).Merged().Max() >= measure.StallSeconds {
+	if slices.ContainsFunc(rec.Rounds.Readings(metrics.BlockWrite), stalled) {
 		share = saturatedShareWithStalls
 	}
 	delivered := CapacityOf(rec, metrics.WriteIOPS).Value

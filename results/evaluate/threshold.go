@@ -302,7 +302,10 @@ func (c *check) requireEvidence() {
 // from some, such as WriteFullState after an aborted election storm.
 func roundsMeasured(run *results.Run, step results.Step) (most int) {
 	counts := map[[2]string]int{}
-	for _, r := range run.Rounds.OfStep(step.Name) {
+	for _, r := range run.Rounds {
+		if r.Step != step.Name {
+			continue
+		}
 		for _, m := range r.Measurements {
 			key := [2]string{string(m.Metric), m.Subject}
 			counts[key]++

@@ -106,16 +106,37 @@ type Reading struct {
 // Readings are the measurements of one metric, in the order of their rounds.
 type Readings []Reading
 
-// Readings returns the measurements of a metric, for all its subjects.
-func (rounds Rounds) Readings(metric metrics.Metric) (all Readings) {
+// Readings returns the measurements of a metric, for all its subjects. It returns nil if there are none.
+func (rounds Rounds) Readings(metric metrics.Metric) Readings {
+	// Evaluation calls this often, and counting first is cheaper than growing the result.
+	count := rounds.countMeasurements(metric)
+	if count == 0 {
+		return nil
+	}
+	readings := make(Readings, 0, count)
 	for i := range rounds {
-		for _, m := range rounds[i].Measurements {
-			if m.Metric == metric {
-				all = append(all, Reading{&rounds[i], m})
+		round := &rounds[i]
+		for j := range round.Measurements {
+			if round.Measurements[j].Metric == metric {
+				readings = append(readings, Reading{round, round.Measurements[j]})
 			}
 		}
 	}
-	return all
+	return readings
+}
+
+// countMeasurements returns the number of measurements of a metric in all rounds.
+func (rounds Rounds) countMeasurements(metric metrics.Metric) int {
+	count := 0
+	for i := range rounds {
+		measurements := rounds[i].Measurements
+		for j := range measurements {
+			if measurements[j].Metric == metric {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // Metrics returns the metrics that the rounds measured, in the order of a report.
