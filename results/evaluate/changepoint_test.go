@@ -44,15 +44,16 @@ func soakRun(t *testing.T, minutes int, seed uint64, latency func(minute float64
 	var traffic []results.Traffic
 	noise := 0.0
 	for i := range minutes {
-		recorder := measure.NewRecorder(1, 10*time.Second)
 		noise = 0.7*noise + 0.3*rng.NormFloat64()
-		for n := range 100 {
-			at := float64(n) / 10
-			took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(noise+0.4*rng.NormFloat64()))
-			recorder.Shard(0).Record(time.Duration(at*float64(time.Second))+took, took)
-		}
+		distribution := runtest.Record(func(shard *measure.Shard) {
+			for n := range 100 {
+				at := float64(n) / 10
+				took := time.Duration(float64(latency(float64(i)+at/60)) * math.Exp(noise+0.4*rng.NormFloat64()))
+				shard.Record(time.Duration(at*float64(time.Second))+took, took)
+			}
+		})
 		start := begin.Add(time.Duration(i) * time.Minute)
-		writes := measure.Latency(metrics.BlockWrite, recorder.Distribution())
+		writes := measure.Latency(metrics.BlockWrite, distribution)
 		all = append(all, measure.NewRound(start, 10*time.Second, measure.SystemStats{}, writes))
 		traffic = append(traffic, results.Traffic{At: float64(60 * (i + 1)), Operations: uint64(1000 * (i + 1)), Bytes: uint64(i+1) << 20})
 	}

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"storebench/internal/metrics"
@@ -12,10 +13,16 @@ import (
 	"storebench/results/cause"
 )
 
+// recordedRuns caches the results of readRecorded by path, since several tests read the whole corpus.
+var recordedRuns sync.Map
+
 // readRecorded returns a run of the corpus with the current thresholds of its profile, so that a change to those is
-// tested without recording again.
+// tested without recording again. Callers may change the copy as cloneRun allows.
 func readRecorded(t *testing.T, path string) *results.Run {
 	t.Helper()
+	if run, ok := recordedRuns.Load(path); ok {
+		return cloneRun(run.(*results.Run))
+	}
 	run := runtest.Read(t, path)
 	p, err := profiles.Load(run.Profile.Name)
 	if err != nil {
@@ -24,7 +31,8 @@ func readRecorded(t *testing.T, path string) *results.Run {
 	run.Thresholds = slices.DeleteFunc(p.Thresholds, func(threshold profiles.Threshold) bool {
 		return !threshold.When.Holds(run.Workload) || run.StepOf(threshold.Metric).Name == ""
 	})
-	return run
+	recordedRuns.Store(path, run)
+	return cloneRun(run)
 }
 
 // The device of this run completed 30 of the 440 IOPS that its workload needs. Its writes were up to 5 s late, but caught up.

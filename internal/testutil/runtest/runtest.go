@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -133,12 +134,32 @@ func Ops(n int, latency time.Duration) Batch { return Batch{n, latency} }
 
 // Distribution returns the latencies of one second, over which each batch is spread evenly.
 func Distribution(batches ...Batch) *measure.Distribution {
-	recorder := measure.NewRecorder(1, time.Second)
-	for _, b := range batches {
-		for i := range b.n {
-			recorder.Shard(0).Record(time.Duration(i+1)*time.Second/time.Duration(b.n), b.latency)
+	return Record(func(shard *measure.Shard) {
+		for _, b := range batches {
+			for i := range b.n {
+				end := time.Duration(i+1) * time.Second / time.Duration(b.n)
+				shard.Record(end, b.latency)
+			}
 		}
-	}
+	})
+}
+
+// A recorder takes about 0.5 MB and tests build thousands of distributions, so Record reuses its recorders.
+var (
+	recorders  = sync.Pool{New: func() any { return newRecorder() }}
+	emptyShard = sync.OnceValue(func() *measure.Shard { return newRecorder().Shard(0) })
+)
+
+func newRecorder() *measure.Recorder { return measure.NewRecorder(1, time.Second) }
+
+// Record returns the distribution of the operations that record adds to an empty shard. The shard is valid
+// only during that call.
+func Record(record func(*measure.Shard)) *measure.Distribution {
+	recorder := recorders.Get().(*measure.Recorder)
+	defer recorders.Put(recorder)
+	shard := recorder.Shard(0)
+	*shard = *emptyShard()
+	record(shard)
 	return recorder.Distribution()
 }
 
