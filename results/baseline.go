@@ -22,26 +22,27 @@ type Baseline struct {
 // Change compares one metric of a candidate with its base, the reference.
 type Change struct {
 	Candidate string `json:"candidate"`
-	// ID is the stable ID of the metric, such as fsync.p50. Name adds the stream group or
-	// the server, if it has one.
+	// ID is the stable ID of the metric, such as fsync.p50. Name also includes the metric's stream group or
+	// server, if there is one.
 	ID   string     `json:"id"`
 	Name string     `json:"name"`
 	Unit units.Unit `json:"unit"`
 	Base Sample     `json:"base"`
 	New  Sample     `json:"new"`
-	// Ratio is the new median over the base median, nil if that is 0.
+	// Ratio is the new median divided by the base median. It is nil if the base median is 0.
 	Ratio *float64 `json:"ratio"`
-	// Detectable is the smallest change for the worse that these runs can tell from noise, as a fraction
-	// of the base (0.1 is 10%). It is nil if the outcome is NoiseUnknown.
+	// Detectable is the smallest change for the worse that these runs can distinguish from noise, as a
+	// fraction of the base (0.1 is 10%). It is nil if the outcome is NoiseUnknown.
 	Detectable *float64      `json:"detectable"`
 	Outcome    ChangeOutcome `json:"outcome"`
-	// Status is that of the regression gate, and nil without one: Pass if the metric is worse by at most
-	// the threshold or is CPUBound, Fail if the outcome is Worse, and otherwise Inconclusive.
+	// Status is the result of the regression gate, or nil if there is no gate. It is Pass if the metric is
+	// worse by at most the threshold or is CPUBound, Fail if the outcome is Worse, and otherwise
+	// Inconclusive.
 	Status *Status `json:"status,omitempty"`
 }
 
-// Blind reports whether c passed the regression gate although noise or the CPUs could hide a regression of more
-// than threshold, a fraction of the base.
+// Blind reports whether c passed the regression gate although noise or the CPUs could hide a regression of
+// more than threshold, a fraction of the base.
 func (c Change) Blind(threshold float64) bool {
 	passed := c.Status != nil && *c.Status == Pass
 	switch {
@@ -70,7 +71,8 @@ const (
 	Worse       ChangeOutcome = "worse"
 	Better      ChangeOutcome = "better"
 	WithinNoise ChangeOutcome = "within noise"
-	// CPUBound is a rate within the noise whose new value is a lower bound: the CPUs limited it, not the volume.
+	// CPUBound is a change within the noise in which the CPUs, not the volume, limited the new rate. The new
+	// rate is therefore only a lower bound.
 	CPUBound ChangeOutcome = "CPU-bound"
 	// NoiseUnknown is a change between two single rounds, or from or to zero.
 	NoiseUnknown ChangeOutcome = "noise unknown"
@@ -81,6 +83,6 @@ const (
 // Difference is a setting or a property of the environment in which the runs differ.
 type Difference struct {
 	Setting string `json:"setting"`
-	// Values has, for each value, the candidates that have a run with it.
+	// Values maps each value of the setting to the candidates that have a run with this value.
 	Values map[string][]string `json:"values"`
 }

@@ -9,7 +9,7 @@ import (
 // Bench is a benchmark: probes over lists of concurrency, I/O semaphore size, cipher and message size.
 type Bench struct {
 	Recording
-	// Workload is what the probes that run a workload ran, apart from the settings of their cells.
+	// Workload is the load of the probes that run a workload. The settings of each cell override it.
 	Workload workload.Workload `json:"workload"`
 	Cells    []Cell            `json:"cells"` // by probe, with the I/O semaphore size varying fastest
 }

@@ -25,8 +25,8 @@ const Schema = 5
 type File struct {
 	Schema int  `json:"schema"`
 	Tool   Tool `json:"tool"`
-	// Verdict is that of a check or a plan when the file was written, by version Rules of the evaluation
-	// rules. It is for scripts; storebench evaluates the run again.
+	// Verdict is the verdict of a check or a plan at the time of writing, and Rules is the version of the
+	// evaluation rules that gave it. Both are only for scripts: storebench evaluates the run again.
 	Verdict *Status `json:"verdict,omitempty"`
 	Rules   int     `json:"rules_version,omitempty"`
 
@@ -35,7 +35,7 @@ type File struct {
 	Bench *Bench `json:"bench,omitempty"`
 }
 
-// Recording returns the recording of a check or a benchmark, or that of a plan's check.
+// Recording returns the recording of a check or a benchmark, or the recording of a plan's check.
 func (f File) Recording() *Recording {
 	switch {
 	case f.Plan != nil:
@@ -48,7 +48,8 @@ func (f File) Recording() *Recording {
 
 // Encode returns the file as indented JSON. It fills in the schema and the tool.
 func (f File) Encode() ([]byte, error) {
-	f.Schema, f.Tool = Schema, f.Recording().Tool
+	f.Schema = Schema
+	f.Tool = f.Recording().Tool
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
@@ -83,28 +84,33 @@ func Read(name string, in io.Reader) (File, error) {
 	return f, nil
 }
 
-func read(in io.Reader) (f File, _ error) {
+func read(in io.Reader) (File, error) {
 	data, err := decompress(in, maxFileSize)
 	if err != nil {
-		return f, err
+		return File{}, err
 	}
 	if err := checkHeader(data); err != nil {
-		return f, err
+		return File{}, err
 	}
+	var f File
 	if err := json.Unmarshal(data, &f); err != nil {
-		return f, err
+		return File{}, err
 	}
 	if f.Check == nil && f.Plan == nil && f.Bench == nil {
-		return f, errNoRun
+		return File{}, errNoRun
 	}
 	return f, nil
 }
 
-// decompress reads up to limit bytes, decompressing them if they are in zstd format.
+// zstdMagic is the start of a zstd frame (RFC 8878).
+var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
+
+// decompress reads all of in, and decompresses the data if it is in zstd format. It returns an error if the
+// result is blank or longer than limit bytes.
 func decompress(in io.Reader, limit int64) ([]byte, error) {
 	buffered := bufio.NewReader(in)
 	in = buffered
-	if magic, _ := buffered.Peek(4); bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}) {
+	if start, _ := buffered.Peek(len(zstdMagic)); bytes.Equal(start, zstdMagic) {
 		dec, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxFileSize))
 		if err != nil {
 			return nil, err

@@ -1,13 +1,14 @@
 package results
 
-// GroupBy groups values by key, in the order in which the keys first appear.
-func GroupBy[T any, K comparable](all []T, key func(T) K) (groups [][]T) {
-	index := map[K]int{}
-	for _, v := range all {
+// GroupBy groups values by key, in the order in which the keys first appear. No group is empty.
+func GroupBy[T any, K comparable](values []T, key func(T) K) (groups [][]T) {
+	groupIndex := map[K]int{}
+	for _, v := range values {
 		k := key(v)
-		i, ok := index[k]
+		i, ok := groupIndex[k]
 		if !ok {
-			i, index[k] = len(groups), len(groups)
+			i = len(groups)
+			groupIndex[k] = i
 			groups = append(groups, nil)
 		}
 		groups[i] = append(groups[i], v)

@@ -51,36 +51,45 @@ type LogResult struct {
 // kubectl logs (--prefix, --timestamps), and with --prefix the lines of several pods may be
 // interleaved. A truncated or damaged run has its own error; the returned error is a read error.
 func FromLog(name string, in io.Reader) ([]LogResult, error) {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, maxLogLine)
-	open := map[string]*logBlock{}
-	var found []*logBlock
-	for number := 1; lines.Scan(); number++ {
-		line := strings.TrimRight(lines.Text(), "\r ")
-		source := podPrefix(line)
-		b := open[source]
-		switch {
-		case strings.HasSuffix(line, logBegin):
-			b = &logBlock{line: number}
-			open[source] = b
-			found = append(found, b)
-		case b == nil:
-		case strings.HasSuffix(line, logEnd):
-			b.ended = true
-			delete(open, source)
-		default:
-			b.text.WriteString(line[strings.LastIndexByte(line, ' ')+1:])
-		}
-	}
-	if err := lines.Err(); err != nil {
+	blocks, err := scanLogBlocks(in)
+	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	var all []LogResult
-	for _, b := range found {
-		run, err := b.decode(fmt.Sprintf("%s, line %d", name, b.line))
-		all = append(all, LogResult{run, err})
+	var found []LogResult
+	for _, block := range blocks {
+		run, err := block.decode(fmt.Sprintf("%s, line %d", name, block.line))
+		found = append(found, LogResult{Run: run, Err: err})
 	}
-	return all, nil
+	return found, nil
+}
+
+// scanLogBlocks returns the encoded runs in a log, in the order in which they begin.
+func scanLogBlocks(in io.Reader) ([]*logBlock, error) {
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, maxLogLine)
+	openByPod := map[string]*logBlock{}
+	var blocks []*logBlock
+	for number := 1; lines.Scan(); number++ {
+		line := strings.TrimRight(lines.Text(), "\r ")
+		pod := podPrefix(line)
+		block := openByPod[pod]
+		switch {
+		case strings.HasSuffix(line, logBegin):
+			block = &logBlock{line: number}
+			openByPod[pod] = block
+			blocks = append(blocks, block)
+		case block == nil:
+			// The line is other output of the pod.
+		case strings.HasSuffix(line, logEnd):
+			block.ended = true
+			delete(openByPod, pod)
+		default:
+			// Base64 has no spaces, so everything up to the last space is a prefix.
+			payload := line[strings.LastIndexByte(line, ' ')+1:]
+			block.text.WriteString(payload)
+		}
+	}
+	return blocks, lines.Err()
 }
 
 // maxLogLine is the max length of a log line in bytes. Other programs may write long ones.

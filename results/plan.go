@@ -10,9 +10,9 @@ import (
 type Plan struct {
 	Check  Run     `json:"check"`
 	Trials []Trial `json:"trials,omitempty"` // in the order in which they ran
-	// OtherSync is a trial of the workload as given with the other sync mode, if that was asked for.
+	// OtherSync is a trial of the unscaled workload with the other sync mode, if the user requested one.
 	OtherSync *Trial `json:"other_sync,omitempty"`
-	// Incidents are those that ended the trials, such as a hang. Notes are the caveats of the search.
+	// Incidents are the incidents that ended the search, such as a hang. Notes are the caveats of the search.
 	Incidents []Incident `json:"incidents,omitempty"`
 	Notes     []string   `json:"notes,omitempty"`
 	Ended     time.Time  `json:"ended"`
@@ -23,8 +23,8 @@ type Plan struct {
 	MachineLimit measure.Resource `json:"machine_limit,omitempty"`
 }
 
-// Trial is a check with a multiple of the plan's workload. Only the steps under load ran for it. The
-// rounds of the others, such as the volume's IOPS, are copies from the plan's check.
+// Trial is a check with a multiple of the plan's workload. A trial runs only the steps under load. The rounds
+// of the other steps, such as the volume's IOPS, are copies from the plan's check.
 type Trial struct {
 	Factor float64 `json:"factor"` // of the plan's workload
 	Run    Run     `json:"run"`

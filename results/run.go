@@ -43,9 +43,10 @@ type Run struct {
 	Recording
 	Profile  Profile           `json:"profile"`
 	Workload workload.Workload `json:"workload"`
-	// Concurrency is that of the steps that time single operations; 0 for a running cluster.
+	// Concurrency is the number of concurrent writers in the steps that time single operations. It is 0 for a
+	// running cluster.
 	Concurrency int `json:"concurrency,omitempty"`
-	// Thresholds are those of the profile that apply to the workload, with the user's.
+	// Thresholds are the profile's thresholds that apply to the workload, with the user's overrides.
 	Thresholds []profiles.Threshold `json:"thresholds"`
 	// StoppedEarly reports that rounds were left out, because a failure was already certain.
 	StoppedEarly bool      `json:"stopped_early,omitempty"`
@@ -74,8 +75,8 @@ type Tool struct {
 
 // TestCluster describes the three servers that a step ran.
 type TestCluster struct {
-	Server string         `json:"nats_server,omitempty"` // its version; empty for the embedded one
-	Peers  *system.Volume `json:"peers,omitempty"`       // where the other two stored; in memory if possible
+	Server string         `json:"nats_server,omitempty"` // the version of nats-server; empty for the embedded one
+	Peers  *system.Volume `json:"peers,omitempty"`       // the volume of the other two servers; in memory if possible
 }
 
 // Cluster is a running cluster that was checked as a client. Of the run's Volume only Path is set,
@@ -83,12 +84,12 @@ type TestCluster struct {
 type Cluster struct {
 	Name    string `json:"name,omitempty"` // empty for a single server
 	Version string `json:"nats_server"`    // of the server that the client connected to
-	// Servers are the names of those that were tested, sorted. A client sees only the servers that get a
+	// Servers are the sorted names of the servers that were tested. A client sees only the servers that get a
 	// replica of its streams.
 	Servers []string `json:"servers"`
 	// Seconds is how long the whole workload ran.
 	Seconds float64 `json:"seconds"`
-	// Footprint is the estimate of the most that the run stored on one server, in bytes.
+	// Footprint is the estimated peak size of the run's data on one server, in bytes.
 	Footprint int64 `json:"footprint_bytes"`
 	// BlockSeconds is set if the footprint made streams delete their blocks before the kernel would have
 	// written them back. It is the shortest lifetime of a block.
@@ -104,8 +105,8 @@ type Step struct {
 	Skipped bool             `json:"skipped,omitempty"` // the user left it out
 	Rounds  int              `json:"rounds"`            // 0 for the canary, which runs alongside the others
 	Seconds float64          `json:"round_seconds"`
-	// Fraction is the share of the workload that a replay ran, and LimitedBy the resource that was too
-	// small for more. Both are zero if all of it ran.
+	// Fraction is the share of the workload that the step ran, and LimitedBy is the resource of the machine
+	// that prevented a larger share. Both are zero if the whole workload ran.
 	Fraction  float64          `json:"fraction,omitempty"`
 	LimitedBy measure.Resource `json:"limited_by,omitempty"`
 	// Load is what a test cluster ran, which is less than the workload on a small machine.
@@ -118,12 +119,16 @@ type Step struct {
 func (s Step) Measures(m metrics.Metric) bool { return slices.Contains(s.Metrics, m) }
 
 // UnderLoad reports whether the step's results depend on the size of the workload: it runs the
-// workload, a failover, a start-up or a cluster, or it is the canary, which watches those.
+// workload, a failover, a start-up or a cluster, or it is the canary, which runs alongside these steps.
 func (s Step) UnderLoad() bool {
-	loaded := []metrics.Metric{
-		metrics.Backlog, metrics.Election, metrics.WriteFullStateSync, metrics.Startup, metrics.PublishAck, metrics.IOStall,
+	loadDependent := []metrics.Metric{
+		metrics.Backlog,                              // the workload
+		metrics.Election, metrics.WriteFullStateSync, // a failover
+		metrics.Startup,
+		metrics.PublishAck, // a cluster
+		metrics.IOStall,    // the canary
 	}
-	return slices.ContainsFunc(loaded, s.Measures)
+	return slices.ContainsFunc(loadDependent, s.Measures)
 }
 
 // Traffic is a device's cumulative I/O since the start of the run, from all processes.
@@ -168,11 +173,17 @@ func (r *Recording) HasIncident(kinds ...IncidentKind) bool {
 	return slices.ContainsFunc(r.Incidents, func(in Incident) bool { return slices.Contains(kinds, in.Kind) })
 }
 
-// StepOf returns the first step that is expected to measure a metric, or the zero value. It is a skipped
-// one only if no other measures the metric.
-func (r *Recording) StepOf(m metrics.Metric) (found Step) {
+// StepOf returns the first step that is expected to measure a metric, or the zero value if there is none. It
+// returns a skipped step only if no other step measures the metric.
+func (r *Recording) StepOf(m metrics.Metric) Step {
+	var found Step
 	for _, s := range r.Steps {
-		if s.Measures(m) && (found.Name == "" || found.Skipped && !s.Skipped) {
+		if !s.Measures(m) {
+			continue
+		}
+		isFirst := found.Name == ""
+		replacesSkipped := found.Skipped && !s.Skipped
+		if isFirst || replacesSkipped {
 			found = s
 		}
 	}
@@ -192,28 +203,28 @@ func (r *Recording) SkippedSteps() (names []string) {
 // Since returns the seconds from the start of the recording until t.
 func (r *Recording) Since(t time.Time) float64 { return t.Sub(r.Started).Seconds() }
 
-// Override applies the user's thresholds; see profiles.Override. It returns an error for one whose metric
-// no step of the run measures.
+// Override applies the user's thresholds; see profiles.Override. It returns an error if no step of the run
+// measures the metric of a threshold.
 func (run *Run) Override(thresholds ...profiles.Threshold) error {
+	hasStep := func(m metrics.Metric) bool { return run.StepOf(m).Name != "" }
 	for _, t := range thresholds {
-		measured := run.StepOf(t.Metric).Name != ""
-		switch {
-		case measured:
-		case t.Metric == metrics.CrashRecovery && run.StepOf(metrics.Startup).Name != "":
-			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
-		default:
-			return fmt.Errorf("threshold %q: no step of profile %s measures %s with this workload",
-				t, run.Profile.Name, t.Metric)
+		if hasStep(t.Metric) {
+			continue
 		}
+		if t.Metric == metrics.CrashRecovery && hasStep(metrics.Startup) {
+			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
+		}
+		return fmt.Errorf("threshold %q: no step of profile %s measures %s with this workload",
+			t, run.Profile.Name, t.Metric)
 	}
 	run.Thresholds = profiles.Override(run.Thresholds, run.Workload.Rate(), thresholds...)
 	return nil
 }
 
 // LabelPairs returns labels as name=value, sorted by name.
-func LabelPairs(labels map[string]string) (all []string) {
+func LabelPairs(labels map[string]string) (pairs []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, name+"="+labels[name])
+		pairs = append(pairs, name+"="+labels[name])
 	}
-	return all
+	return pairs
 }

@@ -6,12 +6,11 @@ import (
 	"strings"
 )
 
-// Status is the outcome of a threshold or a run. When statuses are combined the larger wins, so
-// that a failure stands whatever else is unknown, and the unknown never passes. The zero value is
-// Inconclusive.
+// Status is the outcome of a threshold or a run. Statuses are combined with max, so that a failure stands
+// even if other results are unknown, and an unknown result never passes. The zero value is Inconclusive.
 type Status int
 
-// The statuses.
+// The statuses, from best to worst. The offset makes Inconclusive the zero value.
 const (
 	Pass Status = iota - 3
 	Warn
