@@ -2,9 +2,15 @@ package measure
 
 import "math/bits"
 
-// Both histograms are log-linear, with 1 ns buckets in the first two octaves. The coarse one of a
-// time slice has 8 buckets per octave, a resolution of 6 to 12%. The fine one of a shard has 1024,
-// which are the bins of an HDR histogram with 3 significant figures.
+// Latencies are counted in log-linear histograms: each octave (a range from 2^n to 2^(n+1) ns) is divided
+// into buckets of equal width. With 8 buckets per octave:
+//
+//	latency (ns)   0..15   16..31   32..63   64..127
+//	bucket width   1       2        4        8
+//	bucket index   0..15   16..23   24..31   32..39
+//
+// The coarse histogram of a time slice has 8 buckets per octave, a resolution of 6 to 12%. The fine histogram
+// of a shard has 1024, which match the bins of an HDR histogram with 3 significant figures.
 const (
 	coarseBits    = 3
 	coarseBuckets = 320
@@ -26,12 +32,15 @@ func fineFloor(index int) int64 { return logLinearFloor(index, fineBits) }
 
 // logLinear returns the bucket of nanos in a histogram with 2^octaveBits buckets per octave.
 func logLinear(nanos int64, octaveBits int) int {
+	// Only the highest octaveBits+1 bits of nanos select the bucket, which is therefore 2^shift wide.
 	shift := max(bits.Len64(uint64(nanos))-(octaveBits+1), 0)
-	return shift<<octaveBits + int(nanos>>shift)
+	highBits := int(nanos >> shift)
+	return shift<<octaveBits + highBits
 }
 
 // logLinearFloor is the inverse of logLinear: it returns the lowest value of a bucket.
 func logLinearFloor(index, octaveBits int) int64 {
-	shift := max(index>>octaveBits-1, 0)
-	return int64(index-shift<<octaveBits) << shift
+	shift := max((index>>octaveBits)-1, 0)
+	highBits := index - (shift << octaveBits)
+	return int64(highBits) << shift
 }

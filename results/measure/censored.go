@@ -14,12 +14,12 @@ type Censored struct {
 	Count   int64   `json:"count"`
 }
 
-// maxCensored is the number of distinct durations that a Distribution keeps. Beyond it the shortest
-// are rounded down, so that they remain lower bounds.
+// maxCensored is the number of distinct durations that a Distribution keeps. If there are more, the shortest
+// durations are rounded down, so that they remain lower bounds.
 const maxCensored = 64
 
-// Censor counts n unfinished operations that were abandoned at time at after running for took, both
-// in seconds. They may also count as a stall.
+// Censor counts n unfinished operations that had run for took seconds when they were abandoned, at seconds
+// after the start of the round. If took is long enough, Censor also records one stall.
 func (d *Distribution) Censor(at, took float64, n int64) {
 	if n <= 0 {
 		return
@@ -29,8 +29,8 @@ func (d *Distribution) Censor(at, took float64, n int64) {
 	d.addStall(at, took)
 }
 
-// AddLost adds the operations of other that have no latency. It does not copy the stalls: the
-// caller has already recorded those that completed.
+// AddLost adds the failed, missed and unfinished operations of other. It does not copy the stalls of other,
+// because the caller has already recorded the stalled operations that completed.
 func (d *Distribution) AddLost(other *Distribution) {
 	d.Failed += other.Failed
 	d.Missed += other.Missed
@@ -38,11 +38,12 @@ func (d *Distribution) AddLost(other *Distribution) {
 	d.Censored = mergeCensored(slices.Concat(d.Censored, other.Censored))
 }
 
-// mergeCensored sorts in place, shortest first, and merges equal durations.
-func mergeCensored(all []Censored) []Censored {
-	slices.SortFunc(all, func(a, b Censored) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	merged := all[:0]
-	for _, c := range all {
+// mergeCensored sorts entries in place, shortest first, and merges equal durations. It returns at most
+// maxCensored entries.
+func mergeCensored(entries []Censored) []Censored {
+	slices.SortFunc(entries, func(a, b Censored) int { return cmp.Compare(a.Seconds, b.Seconds) })
+	merged := entries[:0]
+	for _, c := range entries {
 		if last := len(merged) - 1; last >= 0 && merged[last].Seconds == c.Seconds {
 			merged[last].Count += c.Count
 			continue
@@ -50,15 +51,16 @@ func mergeCensored(all []Censored) []Censored {
 		merged = append(merged, c)
 	}
 	for len(merged) > maxCensored {
-		merged[1].Seconds, merged[1].Count = merged[0].Seconds, merged[0].Count+merged[1].Count
+		// Fold the two shortest entries into one, with the shorter duration.
+		merged[1] = Censored{Seconds: merged[0].Seconds, Count: merged[0].Count + merged[1].Count}
 		merged = merged[1:]
 	}
 	return merged
 }
 
 // CertainlyAbove returns how many operations are known to have taken longer than threshold seconds.
-// Failed and missed operations exceed every threshold. One that was abandoned before the threshold
-// might still have met it.
+// Failed and missed operations exceed every threshold. An operation that was abandoned before the
+// threshold does not count, because it might still have finished in time.
 func (d *Distribution) CertainlyAbove(threshold float64) int64 {
 	n := d.CountAbove(threshold) + d.Failed + d.Missed
 	for _, c := range d.Censored {
@@ -69,22 +71,26 @@ func (d *Distribution) CertainlyAbove(threshold float64) int64 {
 	return n
 }
 
-// AtLeast returns the distribution with each censored operation recorded at its lower bound.
+// AtLeast returns the distribution with each censored operation recorded at its lower bound. The result
+// is d itself or shares memory with d, so the caller must not modify it.
 func (d *Distribution) AtLeast() *Distribution {
 	if len(d.Censored) == 0 {
 		return d
 	}
-	all := Merged([]*Distribution{d})
-	all.slices, all.width, all.Censored = d.slices, d.width, nil
+	withCensored := Merged([]*Distribution{d})
+	withCensored.slices = d.slices
+	withCensored.width = d.width
+	withCensored.Censored = nil
 	for _, c := range d.Censored {
-		all.record(min(int64(c.Seconds*1e9), maxLatency), c.Count)
-		all.Unfinished -= c.Count
+		nanos := min(int64(c.Seconds*1e9), maxLatency)
+		withCensored.record(nanos, c.Count)
+		withCensored.Unfinished -= c.Count
 	}
-	return all
+	return withCensored
 }
 
 // QuantileOfAll returns the q-quantile (0 to 1) in seconds, ranking lost operations as the slowest.
-// If it falls among them, the value is the longest known latency and atLeast is true.
+// If the quantile falls among the lost operations, value is the longest known latency and atLeast is true.
 func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 	rank := q * float64(d.Count()+d.Lost())
 	if rank > float64(d.Count()) {
@@ -96,18 +102,25 @@ func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 // DescribeLost describes the lost and clamped operations, such as "3 operations failed, 2 did not
 // finish". It returns "" if there are none.
 func (d *Distribution) DescribeLost() string {
+	kinds := []struct {
+		count int64
+		what  string
+	}{
+		{d.Failed, "failed"},
+		{d.Missed, "could not be sent"},
+		{d.Unfinished, "did not finish"},
+		{d.Clamped, "exceeded the histogram range"},
+	}
 	var parts []string
-	for _, lost := range []struct {
-		n    int64
-		what string
-	}{{d.Failed, "failed"}, {d.Missed, "could not be sent"}, {d.Unfinished, "did not finish"}, {d.Clamped, "exceeded the histogram range"}} {
-		switch {
-		case lost.n == 0:
-		case len(parts) == 0:
-			parts = append(parts, units.Plural(lost.n, "operation")+" "+lost.what)
-		default:
-			parts = append(parts, units.Comma(lost.n)+" "+lost.what)
+	for _, kind := range kinds {
+		if kind.count == 0 {
+			continue
 		}
+		count := units.Comma(kind.count)
+		if len(parts) == 0 {
+			count = units.Plural(kind.count, "operation")
+		}
+		parts = append(parts, count+" "+kind.what)
 	}
 	return strings.Join(parts, ", ")
 }

@@ -29,19 +29,21 @@ func (d *Distribution) FractionAbove(threshold float64) Interval {
 	}
 }
 
-// binomialInterval returns the 95% Clopper-Pearson interval (Biometrika 26, 1934) for k of n.
+// binomialInterval returns the 95% Clopper-Pearson interval (Biometrika 26, 1934) for the probability of an
+// event that occurred in k of n trials.
 func binomialInterval(k, n int64) Interval {
-	i := Interval{0, 1}
+	interval := Interval{Low: 0, High: 1}
 	if k > 0 {
-		i.Low = beta{float64(k), float64(n - k + 1)}.quantile(1 - confidence)
+		interval.Low = beta{float64(k), float64(n - k + 1)}.quantile(1 - confidence)
 	}
 	if k < n {
-		i.High = beta{float64(k + 1), float64(n - k)}.quantile(confidence)
+		interval.High = beta{float64(k + 1), float64(n - k)}.quantile(confidence)
 	}
-	return i
+	return interval
 }
 
-// beta is the beta distribution with the shape parameters a and b.
+// beta is the beta distribution with the shape parameters a and b. Its methods Bounds and CDF are what
+// moremath.InvCDF needs.
 type beta struct{ a, b float64 }
 
 func (beta) Bounds() (low, high float64) { return 0, 1 }
@@ -52,24 +54,29 @@ func (d beta) CDF(x float64) float64 { return mathx.BetaInc(x, d.a, d.b) }
 // mathx.BetaInc panics if both shapes are large. The error is about one sample.
 const maxExactShape = 10_000
 
+// quantile returns the p-quantile (0 to 1) of the distribution.
 func (d beta) quantile(p float64) float64 {
 	if min(d.a, d.b) <= maxExactShape {
 		return moremath.InvCDF(d)(p)
 	}
 	mean := d.a / (d.a + d.b)
-	return moremath.NormalDist{Mu: mean, Sigma: math.Sqrt(mean * (1 - mean) / (d.a + d.b + 1))}.InvCDF(p)
+	variance := mean * (1 - mean) / (d.a + d.b + 1)
+	return moremath.NormalDist{Mu: mean, Sigma: math.Sqrt(variance)}.InvCDF(p)
 }
 
-// DifferenceMargin returns the half-width of the 95% interval for the difference between the means of a and b,
-// from Student's two-sample t-test with pooled variance. It is infinite with fewer than three values in all.
+// DifferenceMargin returns the half-width of the 95% interval for the difference between the means of a and
+// b, from Student's two-sample t-test with pooled variance. The margin is infinite if a or b is empty, or if
+// they have fewer than three values together.
 func DifferenceMargin(a, b []float64) float64 {
-	n, m := float64(len(a)), float64(len(b))
+	countA, countB := float64(len(a)), float64(len(b))
+	degreesOfFreedom := countA + countB - 2
 	varianceA, errA := stats.PopulationVariance(a)
 	varianceB, errB := stats.PopulationVariance(b)
-	if errA != nil || errB != nil || n+m < 3 {
+	if errA != nil || errB != nil || degreesOfFreedom < 1 {
 		return math.Inf(1)
 	}
-	pooled := (n*varianceA + m*varianceB) / (n + m - 2)
-	critical := moremath.InvCDF(moremath.TDist{V: n + m - 2})(confidence)
-	return critical * math.Sqrt(pooled*(1/n+1/m))
+	pooledVariance := (countA*varianceA + countB*varianceB) / degreesOfFreedom
+	standardError := math.Sqrt(pooledVariance * (1/countA + 1/countB))
+	criticalValue := moremath.InvCDF(moremath.TDist{V: degreesOfFreedom})(confidence)
+	return criticalValue * standardError
 }

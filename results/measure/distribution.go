@@ -94,8 +94,9 @@ func (d *Distribution) Quantile(q float64) float64 {
 	case q >= 1:
 		return d.Max()
 	}
-	v := d.hist.ValueAtPercentile(q * 100)
-	return seconds(min(max(v, d.min), d.max))
+	// The histogram returns the upper edge of a bin, which may lie beyond the exact maximum.
+	nanos := d.hist.ValueAtPercentile(q * 100)
+	return seconds(clamp(nanos, d.min, d.max))
 }
 
 // Mean returns the exact mean in seconds, NaN when there are no operations.
@@ -122,7 +123,7 @@ func (d *Distribution) Max() float64 {
 	return seconds(d.max)
 }
 
-// CountAbove returns the number of operations that took longer than threshold seconds. Those in the
+// CountAbove returns the number of operations that took longer than threshold seconds. Operations in the
 // threshold's own bin, within 0.1% of it, are not counted.
 func (d *Distribution) CountAbove(threshold float64) int64 {
 	nanos := math.Round(threshold * 1e9)
@@ -132,9 +133,9 @@ func (d *Distribution) CountAbove(threshold float64) int64 {
 	case math.IsNaN(nanos) || nanos < float64(d.min):
 		return d.Count()
 	}
-	limit, above := int64(nanos), int64(0)
-	for value, count := range d.hist.ForEachBucket {
-		if value > limit {
+	var above int64
+	for binFloor, count := range d.hist.ForEachBucket {
+		if binFloor > int64(nanos) {
 			above += count
 		}
 	}
@@ -143,7 +144,7 @@ func (d *Distribution) CountAbove(threshold float64) int64 {
 
 // Rate returns operations per second, or NaN if elapsed is not positive.
 func (d *Distribution) Rate(elapsed float64) float64 {
-	if !(elapsed > 0) {
+	if elapsed <= 0 || math.IsNaN(elapsed) {
 		return math.NaN()
 	}
 	return float64(d.Count()) / elapsed
@@ -151,9 +152,9 @@ func (d *Distribution) Rate(elapsed float64) float64 {
 
 // Slices returns the slices in which operations ended, in order of time.
 func (d *Distribution) Slices() []Slice {
-	all := make([]Slice, 0, len(d.slices))
+	summaries := make([]Slice, 0, len(d.slices))
 	for _, s := range d.slices {
-		all = append(all, Slice{
+		summaries = append(summaries, Slice{
 			Start:  seconds(int64(s.index) * d.width),
 			Width:  seconds(d.width),
 			Count:  s.count,
@@ -161,7 +162,7 @@ func (d *Distribution) Slices() []Slice {
 			Max:    seconds(s.max),
 		})
 	}
-	return all
+	return summaries
 }
 
 // Merge adds the operations of other. Slices are aligned by their time since the start of the
@@ -181,19 +182,20 @@ func (d *Distribution) MergeTotals(other *Distribution) {
 	d.mergeHistogram(other)
 	d.AddLost(other)
 	d.Clamped += other.Clamped
-	d.Stalls = longestStalls(append(slices.Clone(d.Stalls), other.Stalls...))
+	stalls := append(slices.Clone(d.Stalls), other.Stalls...)
+	d.Stalls = longestStalls(stalls)
 }
 
 // Merged returns the union of distributions, without the slices.
-func Merged(all []*Distribution) *Distribution {
+func Merged(distributions []*Distribution) *Distribution {
 	whole := &Distribution{}
-	for _, d := range all {
+	for _, d := range distributions {
 		whole.MergeTotals(d)
 	}
 	return whole
 }
 
-// Equal reports whether both hold the same operations. go-cmp uses it to compare runs.
+// Equal reports whether d and other hold the same operations. go-cmp uses it to compare runs.
 func (d *Distribution) Equal(other *Distribution) bool {
 	if d == nil || other == nil {
 		return d == other
@@ -210,8 +212,8 @@ func (d *Distribution) counters() [8]int64 {
 	return [8]int64{d.Failed, d.Missed, d.Unfinished, d.Clamped, d.min, d.max, d.sum, d.width}
 }
 
-// bins returns the occupied bins of the histogram as value (the lowest
-// nanosecond of the bin), count, value, count and so on, ascending.
+// bins returns the occupied bins of the histogram in ascending order, as a flat list of pairs: the lowest
+// latency of the bin in nanoseconds, then its count.
 func (d *Distribution) bins() []int64 {
 	if d.hist == nil {
 		return nil
@@ -226,12 +228,16 @@ func (d *Distribution) bins() []int64 {
 // record adds n operations of took nanoseconds, at most maxLatency, without updating the slices.
 func (d *Distribution) record(took, n int64) {
 	if d.hist == nil {
-		d.hist, d.min = newPacked(), took
+		d.hist = newPacked()
+		d.min = took
 	}
 	_ = d.hist.RecordValues(took, n) // in range, so it cannot fail
-	d.min, d.max, d.sum = min(d.min, took), max(d.max, took), d.sum+took*n
+	d.min = min(d.min, took)
+	d.max = max(d.max, took)
+	d.sum += took * n
 }
 
+// mergeHistogram adds the completed operations of other, without updating the slices.
 func (d *Distribution) mergeHistogram(other *Distribution) {
 	if other.Count() == 0 {
 		return
@@ -252,29 +258,32 @@ func (d *Distribution) mergeSlices(other *Distribution) {
 		return
 	}
 	width := max(d.width, other.width)
-	a := widen(d.slices, d.width, width)
-	b := widen(other.slices, other.width, width)
-	all := slices.Concat(a, b)
-	slices.SortStableFunc(all, func(a, b slice) int { return a.index - b.index })
-	d.slices, d.width = joinEqual(all), width
+	own := widen(d.slices, d.width, width)
+	added := widen(other.slices, other.width, width)
+	combined := slices.Concat(own, added)
+	slices.SortStableFunc(combined, func(a, b slice) int { return a.index - b.index })
+	d.slices = joinEqual(combined)
+	d.width = width
 }
 
-// widen converts slices from one width to a multiple of it, without modifying its argument.
-func widen(all []slice, from, to int64) []slice {
-	if from == to || len(all) == 0 {
-		return all
+// widen converts time slices from oldWidth to newWidth, a multiple of oldWidth. It does not modify narrow.
+func widen(narrow []slice, oldWidth, newWidth int64) []slice {
+	if oldWidth == newWidth || len(narrow) == 0 {
+		return narrow
 	}
-	wide := slices.Clone(all)
+	wide := slices.Clone(narrow)
 	for i := range wide {
-		wide[i].index = int(int64(wide[i].index) * from / to)
+		start := int64(wide[i].index) * oldWidth
+		wide[i].index = int(start / newWidth)
 	}
 	return joinEqual(wide)
 }
 
-// joinEqual merges adjacent slices with the same index. It reuses all, but not the buckets.
-func joinEqual(all []slice) []slice {
-	joined := all[:0]
-	for _, s := range all {
+// joinEqual merges adjacent time slices that have the same index. It overwrites the elements of sorted, but
+// not their buckets, which other distributions may share.
+func joinEqual(sorted []slice) []slice {
+	joined := sorted[:0]
+	for _, s := range sorted {
 		last := len(joined) - 1
 		if last < 0 || joined[last].index != s.index {
 			joined = append(joined, s)
@@ -298,22 +307,26 @@ func joinBuckets(a, b []bucket) []bucket {
 	for len(a) > 0 && len(b) > 0 {
 		switch {
 		case a[0].index < b[0].index:
-			joined, a = append(joined, a[0]), a[1:]
+			joined = append(joined, a[0])
+			a = a[1:]
 		case a[0].index > b[0].index:
-			joined, b = append(joined, b[0]), b[1:]
+			joined = append(joined, b[0])
+			b = b[1:]
 		default:
 			joined = append(joined, bucket{a[0].index, a[0].count + b[0].count})
 			a, b = a[1:], b[1:]
 		}
 	}
-	return append(append(joined, a...), b...)
+	joined = append(joined, a...)
+	return append(joined, b...)
 }
 
 // median returns the lower edge of the median's bucket, in nanoseconds.
 func (s slice) median() int64 {
-	var n int64
+	var seen int64
 	for _, b := range s.buckets {
-		if n += b.count; 2*n >= s.count {
+		seen += b.count
+		if 2*seen >= s.count {
 			return coarseFloor(b.index)
 		}
 	}
@@ -328,6 +341,12 @@ func (s slice) equal(other slice) bool {
 // newPacked returns an empty sparse HDR histogram for latencies up to maxLatency.
 func newPacked() *hdrhistogram.PackedHistogram {
 	return hdrhistogram.NewPacked(1, maxLatency, significantDigits)
+}
+
+// clamp returns value limited to the range from low to high.
+func clamp[T int64 | float64](value, low, high T) T {
+	value = max(value, low)
+	return min(value, high)
 }
 
 func seconds(nanos int64) float64 { return float64(nanos) / 1e9 }

@@ -17,25 +17,36 @@ func (rounds Rounds) Downsample(width time.Duration) {
 	}
 }
 
-// downsample widens the slices to at least width nanoseconds, and coarsens the histogram.
-func (d *Distribution) downsample(width int64) {
+// downsample widens the time slices to at least minWidth nanoseconds, and coarsens the histogram.
+func (d *Distribution) downsample(minWidth int64) {
 	if d.Count() == 0 {
 		return
 	}
-	wide := d.width
-	for wide < width {
-		wide *= 2
+	width := d.width
+	for width < minWidth {
+		width *= 2
 	}
-	d.slices, d.width = widen(d.slices, d.width, wide), wide
-	coarse := newPacked() // in range, so that recording cannot fail
-	_ = coarse.RecordValue(d.min)
-	first := int64(1) // the minimum is already recorded, exactly
-	for value, count := range d.hist.ForEachBucket {
-		end := logLinearFloor(logLinear(value, downsampleBits)+1, downsampleBits) - 1
-		if count > first {
-			_ = coarse.RecordValues(min(max(end, d.min), d.max), count-first)
+	d.slices = widen(d.slices, d.width, width)
+	d.width = width
+	d.coarsenHistogram()
+}
+
+// coarsenHistogram moves each operation to the upper edge of its downsampled bucket, so that fewer bins are
+// occupied. One operation stays at the exact minimum, and none moves beyond the maximum.
+func (d *Distribution) coarsenHistogram() {
+	coarse := newPacked()
+	_ = coarse.RecordValue(d.min) // in range, so it cannot fail
+	isLowestBin := true
+	for binFloor, count := range d.hist.ForEachBucket {
+		if isLowestBin {
+			count-- // the minimum is already recorded
+			isLowestBin = false
 		}
-		first = 0
+		if count > 0 {
+			nextBucket := logLinear(binFloor, downsampleBits) + 1
+			upperEdge := logLinearFloor(nextBucket, downsampleBits) - 1
+			_ = coarse.RecordValues(clamp(upperEdge, d.min, d.max), count) // likewise
+		}
 	}
 	d.hist = coarse
 }

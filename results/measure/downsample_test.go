@@ -52,7 +52,8 @@ func TestDownsample(t *testing.T) {
 	one.Shard(0).Record(0, 12345)
 	single := one.Distribution()
 	single.downsample(1)
-	if text, err = json.Marshal(single); err != nil || json.Unmarshal(text, back) != nil {
+	text, err = json.Marshal(single)
+	if err != nil || json.Unmarshal(text, back) != nil {
 		t.Errorf("one operation: %s, %v", text, err)
 	}
 }

@@ -17,17 +17,19 @@ type Percentiles struct {
 }
 
 // Percentiles summarizes the latencies of all readings.
-func (all Readings) Percentiles() Percentiles {
-	d := all.Merged()
+func (readings Readings) Percentiles() Percentiles {
+	d := readings.Merged()
 	p := Percentiles{Count: d.Count() + d.Lost(), Incomplete: d.Lost()}
-	at := func(q float64) *float64 {
+	quantile := func(q float64) *float64 {
 		if p.Count < MinSamples(q) {
 			return nil
 		}
 		value, _ := d.QuantileOfAll(q)
 		return Finite(value)
 	}
-	p.P50, p.P99, p.P999 = at(.5), at(.99), at(.999)
+	p.P50 = quantile(0.5)
+	p.P99 = quantile(0.99)
+	p.P999 = quantile(0.999)
 	if p.Count > 0 {
 		p.Max = Finite(d.AtLeast().Max())
 	}
@@ -36,5 +38,7 @@ func (all Readings) Percentiles() Percentiles {
 
 // LowerBound reports whether the q-quantile (1 for Max) falls among incomplete operations.
 func (p Percentiles) LowerBound(q float64) bool {
-	return p.Incomplete > 0 && q*float64(p.Count) > float64(p.Count-p.Incomplete)
+	rank := q * float64(p.Count)
+	completed := p.Count - p.Incomplete
+	return p.Incomplete > 0 && rank > float64(completed)
 }

@@ -23,11 +23,11 @@ func (r *Recorder) Shard(i int) *Shard { return r.shards[i] }
 
 // Distribution merges all shards. It must not run concurrently with recording.
 func (r *Recorder) Distribution() *Distribution {
-	all := &Distribution{}
+	merged := &Distribution{}
 	for _, s := range r.shards {
-		all.Merge(s.distribution())
+		merged.Merge(s.distribution())
 	}
-	return all
+	return merged
 }
 
 // Shard records the latencies of one worker. It needs no lock and allocates
@@ -36,9 +36,9 @@ type Shard struct {
 	// The fields of the hot path are adjacent, to share a cache line.
 	min, max, sum int64
 	width         int64 // of a slice, nanoseconds
-	currentStart  int64
-	current       int // the slice of the last operation
-	latest        int // the highest slice in use
+	currentStart  int64 // of the current slice, nanoseconds since the start of the round
+	current       int   // the slice of the last operation
+	latest        int   // the highest slice in use
 	clamped       int64
 
 	bins   [fineBuckets]uint32
@@ -59,9 +59,10 @@ type denseSlice struct {
 type stall struct{ at, took int64 } // nanoseconds
 
 func newShard(expected time.Duration) *Shard {
+	const maxWidth = 1 << 52 // keeps width*maxSlices from overflowing
 	s := &Shard{min: maxLatency, width: sliceWidth}
 	// Start wide enough to avoid merging slices while operations are timed.
-	for s.width*maxSlices < int64(expected) && s.width < int64(1)<<52 {
+	for s.width*maxSlices < int64(expected) && s.width < maxWidth {
 		s.width *= 2
 	}
 	return s
@@ -71,13 +72,14 @@ func newShard(expected time.Duration) *Shard {
 // round. A latency outside 0 to 1 h is clamped. Each time the round outgrows its slices they are
 // merged, which takes about 0.1 ms.
 func (s *Shard) Record(end, d time.Duration) {
-	if took := s.count(end, d); took >= int64(StallSeconds*1e9) {
+	took := s.count(end, d)
+	if took >= int64(StallSeconds*1e9) {
 		s.addStall(max(int64(end), 0), took)
 	}
 }
 
-// RecordSpan is Record with a correction for coordinated omission: it counts the operation once for
-// each interval that it lasted.
+// RecordSpan is Record with a correction for coordinated omission: it counts the operation once for each
+// interval that it lasted, rounded to the nearest number and at least once. Each count has the full latency.
 func (s *Shard) RecordSpan(end, d, interval time.Duration) {
 	s.Record(end, d)
 	for left := d - interval; left >= interval/2; left -= interval {
@@ -90,7 +92,7 @@ func (s *Shard) RecordSpan(end, d, interval time.Duration) {
 func (s *Shard) count(end, d time.Duration) int64 {
 	took := int64(d)
 	if took < 0 || took > maxLatency {
-		took = min(max(took, 0), maxLatency)
+		took = clamp(took, 0, maxLatency)
 		s.clamped++
 	}
 	s.bins[fineIndex(took)]++
@@ -111,7 +113,8 @@ func (s *Shard) slice(end int64) *denseSlice {
 			s.halveResolution()
 		}
 		s.current = int(end / s.width)
-		s.currentStart, s.latest = int64(s.current)*s.width, max(s.latest, s.current)
+		s.currentStart = int64(s.current) * s.width
+		s.latest = max(s.latest, s.current)
 	}
 	return &s.slices[s.current]
 }
@@ -130,16 +133,18 @@ func (s *Shard) halveResolution() {
 	s.width *= 2
 }
 
-// addStall keeps an operation if it is among the longest.
+// addStall keeps an operation if it is among the maxStalls longest.
 func (s *Shard) addStall(at, took int64) {
-	if s.numStalls < len(s.stalls) {
+	switch {
+	case s.numStalls < len(s.stalls):
 		s.stalls[s.numStalls] = stall{at, took}
 		s.numStalls++
-	} else if took > s.stalls[s.minStall].took {
+	case took > s.stalls[s.minStall].took:
 		s.stalls[s.minStall] = stall{at, took}
-	} else {
+	default:
 		return
 	}
+	// Find the shortest stall, which is the next to be replaced.
 	for i := range s.numStalls {
 		if s.stalls[i].took < s.stalls[s.minStall].took {
 			s.minStall = i
@@ -154,12 +159,15 @@ func (s *Shard) distribution() *Distribution {
 		return d // nothing was recorded
 	}
 	d.hist = newPacked()
-	for bin, last := fineIndex(s.min), fineIndex(s.max); bin <= last; bin++ {
+	lastBin := fineIndex(s.max)
+	for bin := fineIndex(s.min); bin <= lastBin; bin++ {
 		if n := s.bins[bin]; n > 0 {
 			_ = d.hist.RecordValues(fineFloor(bin), int64(n)) // in range, so it cannot fail
 		}
 	}
-	d.min, d.max, d.sum = s.min, s.max, s.sum
+	d.min = s.min
+	d.max = s.max
+	d.sum = s.sum
 	d.width = s.width
 	for i := range s.latest + 1 {
 		if sparse := s.slices[i].sparse(i); sparse.count > 0 {

@@ -56,7 +56,7 @@ func Latency(m metrics.Metric, d *Distribution) Measurement {
 }
 
 // Value returns the measurement of a metric that is a single value.
-func Value(m metrics.Metric, x float64) Measurement { return Measurement{Metric: m, Value: &x} }
+func Value(m metrics.Metric, value float64) Measurement { return Measurement{Metric: m, Value: &value} }
 
 // Of returns m with a subject.
 func (m Measurement) Of(subject string) Measurement {
@@ -70,7 +70,7 @@ type Part struct {
 	Description string  `json:"description"`
 	Fix         string  `json:"fix,omitempty"` // how to reduce it, if known
 	Bytes       float64 `json:"bytes"`
-	// Values are its bytes at each sample of the measurement's Series. Small parts have none.
+	// Values are the part's bytes at each sample of the measurement's Series. Small parts have none.
 	Values []float64 `json:"values,omitempty"`
 }
 
@@ -87,11 +87,16 @@ func (s *Series) Within(elapsed float64) []float64 {
 	if s.Interval <= 0 {
 		return s.Values
 	}
-	index := func(seconds float64) int {
-		return int(math.Ceil(min(max(0, seconds/s.Interval), float64(len(s.Values)))))
-	}
-	from := index(s.Before)
-	return s.Values[from:max(from, index(s.Before+elapsed))]
+	from := s.indexAt(s.Before)
+	to := s.indexAt(s.Before + elapsed)
+	return s.Values[from:max(from, to)]
+}
+
+// indexAt returns the index of the first sample at or after a time, in seconds since the first sample. It
+// returns len(s.Values) if there is no such sample.
+func (s *Series) indexAt(seconds float64) int {
+	position := clamp(seconds/s.Interval, 0, float64(len(s.Values)))
+	return int(math.Ceil(position))
 }
 
 // Rounds are rounds in the order in which they ran.
@@ -140,16 +145,16 @@ func (rounds Rounds) countMeasurements(metric metrics.Metric) int {
 }
 
 // Metrics returns the metrics that the rounds measured, in the order of a report.
-func (rounds Rounds) Metrics() (all []metrics.Metric) {
+func (rounds Rounds) Metrics() (measured []metrics.Metric) {
 	for _, r := range rounds {
 		for _, m := range r.Measurements {
-			if !slices.Contains(all, m.Metric) {
-				all = append(all, m.Metric)
+			if !slices.Contains(measured, m.Metric) {
+				measured = append(measured, m.Metric)
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
-	return all
+	slices.SortStableFunc(measured, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
+	return measured
 }
 
 // OfStep returns the rounds of the named step.
@@ -164,30 +169,32 @@ func (rounds Rounds) Between(from, to time.Time) Rounds {
 	})
 }
 
-// CPULost returns the mean of SystemStats.CPULost over the rounds in which it was observed.
+// CPULost returns the mean of SystemStats.CPULost over the rounds that have CPU statistics, or 0 if none
+// does.
 func (rounds Rounds) CPULost() float64 {
-	sum, n := 0.0, 0.0
+	var sum, observed float64
 	for _, r := range rounds {
 		if r.System.CPU != nil {
-			sum, n = sum+r.System.CPULost(), n+1
+			sum += r.System.CPULost()
+			observed++
 		}
 	}
-	return sum / max(1, n)
+	return sum / max(1, observed)
 }
 
 // Where returns the readings for which keep returns true.
-func (all Readings) Where(keep func(Reading) bool) Readings {
-	return slices.DeleteFunc(slices.Clone(all), func(r Reading) bool { return !keep(r) })
+func (readings Readings) Where(keep func(Reading) bool) Readings {
+	return slices.DeleteFunc(slices.Clone(readings), func(r Reading) bool { return !keep(r) })
 }
 
 // Of returns the readings of one subject.
-func (all Readings) Of(subject string) Readings {
-	return all.Where(func(r Reading) bool { return r.Subject == subject })
+func (readings Readings) Of(subject string) Readings {
+	return readings.Where(func(r Reading) bool { return r.Subject == subject })
 }
 
 // Subjects returns the subjects in the order in which they first appear.
-func (all Readings) Subjects() (names []string) {
-	for _, r := range all {
+func (readings Readings) Subjects() (names []string) {
+	for _, r := range readings {
 		if !slices.Contains(names, r.Subject) {
 			names = append(names, r.Subject)
 		}
@@ -195,10 +202,10 @@ func (all Readings) Subjects() (names []string) {
 	return names
 }
 
-// Rounds returns the rounds of the readings. One with several subjects is there once.
-func (all Readings) Rounds() (rounds Rounds) {
-	for i, r := range all {
-		if i == 0 || r.Round != all[i-1].Round {
+// Rounds returns the rounds of the readings. A round with readings of several subjects appears only once.
+func (readings Readings) Rounds() (rounds Rounds) {
+	for i, r := range readings {
+		if i == 0 || r.Round != readings[i-1].Round {
 			rounds = append(rounds, *r.Round)
 		}
 	}
@@ -206,17 +213,17 @@ func (all Readings) Rounds() (rounds Rounds) {
 }
 
 // Merged returns the union of the latencies, without the time slices.
-func (all Readings) Merged() *Distribution {
+func (readings Readings) Merged() *Distribution {
 	whole := &Distribution{}
-	for _, r := range all {
+	for _, r := range readings {
 		whole.MergeTotals(r.Latency)
 	}
 	return whole
 }
 
 // Values returns the finite single values.
-func (all Readings) Values() (values []float64) {
-	for _, r := range all {
+func (readings Readings) Values() (values []float64) {
+	for _, r := range readings {
 		if r.Value != nil && Finite(*r.Value) != nil {
 			values = append(values, *r.Value)
 		}
@@ -225,26 +232,30 @@ func (all Readings) Values() (values []float64) {
 }
 
 // Median returns the upper median of the single values, or 0 if there are none.
-func (all Readings) Median() float64 {
-	if values := all.Values(); len(values) > 0 {
+func (readings Readings) Median() float64 {
+	if values := readings.Values(); len(values) > 0 {
 		return Median(values)
 	}
 	return 0
 }
 
 // Peak returns the reading with the largest single value. ok is false if none has a value.
-func (all Readings) Peak() (peak Reading, ok bool) {
-	for _, r := range all {
-		if r.Value != nil && (!ok || *r.Value > *peak.Value) {
-			peak, ok = r, true
+func (readings Readings) Peak() (peak Reading, ok bool) {
+	for _, r := range readings {
+		if r.Value == nil {
+			continue
+		}
+		if !ok || *r.Value > *peak.Value {
+			peak = r
+			ok = true
 		}
 	}
 	return peak, ok
 }
 
 // Elapsed returns the total measured time in seconds.
-func (all Readings) Elapsed() (seconds float64) {
-	for _, r := range all.Rounds() {
+func (readings Readings) Elapsed() (seconds float64) {
+	for _, r := range readings.Rounds() {
 		seconds += r.Elapsed
 	}
 	return seconds
@@ -258,36 +269,40 @@ type StallPeriod struct {
 
 // Overlaps reports whether a stall lasted into the round, or began in it.
 func (r *Round) Overlaps(s StallPeriod) bool {
-	return s.Begin.Before(r.Start.Add(units.FromSeconds(r.Elapsed))) && s.Begin.Add(units.FromSeconds(s.Seconds)).After(r.Start)
+	roundEnd := r.Start.Add(units.FromSeconds(r.Elapsed))
+	stallEnd := s.Begin.Add(units.FromSeconds(s.Seconds))
+	return s.Begin.Before(roundEnd) && stallEnd.After(r.Start)
 }
 
 // Stalls returns the stall periods, longest first.
-func (all Readings) Stalls() (periods []StallPeriod) {
-	for _, r := range all {
+func (readings Readings) Stalls() (periods []StallPeriod) {
+	for _, r := range readings {
 		if r.Latency == nil {
 			continue
 		}
 		for _, s := range MergeStalls(r.Latency.Stalls) {
-			periods = append(periods, StallPeriod{r.Start.Add(units.FromSeconds(s.begin())), s.Seconds})
+			begin := r.Start.Add(units.FromSeconds(s.begin()))
+			periods = append(periods, StallPeriod{Begin: begin, Seconds: s.Seconds})
 		}
 	}
 	slices.SortStableFunc(periods, func(a, b StallPeriod) int { return cmp.Compare(b.Seconds, a.Seconds) })
 	return periods
 }
 
-// Log returns up to limit lines of the servers' logs: the most severe of each round, then the second,
-// and so on. Lines of the same rank are ordered by the duration that they report, longest first.
-func (all Readings) Log(limit int) (lines []string) {
-	rounds := all.Rounds()
+// Log returns up to limit lines of the servers' logs: the most severe line of each round, then the second
+// most severe of each, and so on. Lines of the same rank are ordered by the duration that they report,
+// longest first.
+func (readings Readings) Log(limit int) (lines []string) {
+	rounds := readings.Rounds()
 	for rank := range MaxLogLines {
-		var same []LogLine
+		var sameRank []LogLine
 		for _, r := range rounds {
 			if rank < len(r.System.Log) {
-				same = append(same, r.System.Log[rank])
+				sameRank = append(sameRank, r.System.Log[rank])
 			}
 		}
-		slices.SortStableFunc(same, func(a, b LogLine) int { return cmp.Compare(b.Seconds, a.Seconds) })
-		for _, l := range same {
+		slices.SortStableFunc(sameRank, func(a, b LogLine) int { return cmp.Compare(b.Seconds, a.Seconds) })
+		for _, l := range sameRank {
 			lines = append(lines, l.Text)
 		}
 	}

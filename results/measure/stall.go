@@ -19,29 +19,40 @@ func (d *Distribution) addStall(at, took float64) {
 	}
 }
 
-// longestStalls sorts in place, longest first, and truncates to maxStalls. Ties are ordered by
+// longestStalls sorts stalls in place, longest first, and truncates them to maxStalls. Ties are ordered by
 // time, so that the result does not depend on the order of merging.
-func longestStalls(all []Stall) []Stall {
-	slices.SortFunc(all, func(a, b Stall) int { return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), cmp.Compare(a.At, b.At)) })
-	return all[:min(maxStalls, len(all))]
+func longestStalls(stalls []Stall) []Stall {
+	slices.SortFunc(stalls, func(a, b Stall) int {
+		longestFirst := cmp.Compare(b.Seconds, a.Seconds)
+		earliestFirst := cmp.Compare(a.At, b.At)
+		return cmp.Or(longestFirst, earliestFirst)
+	})
+	return stalls[:min(maxStalls, len(stalls))]
 }
 
-// MergeStalls merges overlapping stalls, as seen by concurrent writers, and returns them in time
-// order.
+// MergeStalls merges overlapping stalls, as seen by concurrent writers, and returns them in time order. The
+// part of a stall before the start of the round is cut off.
 func MergeStalls(stalls []Stall) []Stall {
-	all := slices.Clone(stalls)
-	slices.SortFunc(all, func(a, b Stall) int { return cmp.Compare(a.begin(), b.begin()) })
-	joined := all[:0]
-	for _, s := range all {
-		s = Stall{At: max(0, s.At), Seconds: max(0, s.At) - s.begin()}
-		if last := len(joined) - 1; last >= 0 && s.begin() <= joined[last].At {
-			end := max(joined[last].At, s.At)
-			joined[last] = Stall{At: end, Seconds: end - joined[last].begin()}
+	sorted := slices.Clone(stalls)
+	slices.SortFunc(sorted, func(a, b Stall) int { return cmp.Compare(a.begin(), b.begin()) })
+	merged := sorted[:0]
+	for _, s := range sorted {
+		s = s.clippedToRound()
+		last := len(merged) - 1
+		if last >= 0 && s.begin() <= merged[last].At {
+			end := max(merged[last].At, s.At)
+			merged[last] = Stall{At: end, Seconds: end - merged[last].begin()}
 			continue
 		}
-		joined = append(joined, s)
+		merged = append(merged, s)
 	}
-	return joined
+	return merged
+}
+
+// clippedToRound returns s without the part before the start of the round.
+func (s Stall) clippedToRound() Stall {
+	end := max(0, s.At)
+	return Stall{At: end, Seconds: end - s.begin()}
 }
 
 // begin returns when the stall started, in seconds since the start of the round.

@@ -37,9 +37,16 @@ type Cache struct {
 	Unknown string `json:"unknown,omitempty"`
 }
 
-// Cold reports whether the files were known to be uncached, or did not have to be. One page in a
-// thousand may be cached, which is less than one of each 2 MiB block: the kernel keeps a few that are in use.
-func (c *Cache) Cold() bool { return c == nil || c.Unknown == "" && c.Resident <= c.Pages/1000 }
+// Cold reports whether the files were known to be uncached. It is also true for a nil Cache, which means that
+// the round did not require a cold cache.
+func (c *Cache) Cold() bool {
+	if c == nil {
+		return true
+	}
+	// The kernel keeps a few pages that are in use. One in a thousand is less than one per 2 MiB block.
+	tolerated := c.Pages / 1000
+	return c.Unknown == "" && c.Resident <= tolerated
+}
 
 // SemaphoreWaits holds nats-server's own counters (Varz.DiskIOWaitStats) of waits for its I/O
 // semaphore. A wait still pending at the end of the round is counted only in Waiters.
@@ -109,33 +116,34 @@ const (
 )
 
 // CPULost returns the share of the round (0 to 1) in which CPU time was unavailable: stolen by the
-// hypervisor, throttled by a quota, or used by unrelated processes while tasks waited. It delays
-// operations whatever the volume does.
-func (c SystemStats) CPULost() float64 {
-	if c.CPU == nil {
+// hypervisor, throttled by a quota, or used by unrelated processes while tasks waited. Lost CPU time
+// delays operations regardless of the volume.
+func (s SystemStats) CPULost() float64 {
+	if s.CPU == nil {
 		return 0
 	}
-	lost := c.CPU.Steal + c.CPU.Throttled
-	others := max(0, c.CPU.Busy-c.CPU.Own-c.CPU.Volume)
+	lost := s.CPU.Steal + s.CPU.Throttled
+	usedByOthers := max(0, s.CPU.Busy-s.CPU.Own-s.CPU.Volume)
 	switch {
-	case c.Pressure != nil:
-		lost = max(lost, c.Pressure.CPU*others)
-	case c.CPU.Busy >= cpuCrowded:
-		lost = max(lost, others)
+	case s.Pressure != nil: // other processes count only for the time in which tasks waited for a CPU
+		lost = max(lost, s.Pressure.CPU*usedByOthers)
+	case s.CPU.Busy >= cpuCrowded:
+		lost = max(lost, usedByOthers)
 	}
 	return min(1, lost)
 }
 
 // CPULimited reports whether a CPU quota or CPU contention may have limited a rate in the round.
-func (c SystemStats) CPULimited() bool {
-	throttled := c.CPU != nil && c.CPU.Throttled >= CPUContentionLow
-	return throttled || c.CPULost() >= CPUContentionHigh
+func (s SystemStats) CPULimited() bool {
+	throttled := s.CPU != nil && s.CPU.Throttled >= CPUContentionLow
+	return throttled || s.CPULost() >= CPUContentionHigh
 }
 
-// CPUBudget is the share of the CPUs that a replay of the workload may use. Above it, latency measures the CPUs.
+// CPUBudget is the share of the CPUs that an emulation of the workload may use. Above this share, latency
+// reflects the CPUs rather than the volume.
 const CPUBudget = 0.6
 
-// Resource is something of the machine that limits how much of a workload can run on it.
+// Resource is a resource of the test machine that limits how much of a workload can run.
 type Resource string
 
 // The resources of a machine.
