@@ -1,7 +1,6 @@
 package system
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,14 +15,14 @@ type Host struct {
 	// CPUModel is empty where the kernel does not name it, as on most ARM machines.
 	CPUModel string `json:"cpu_model,omitempty"`
 	Memory   int64  `json:"memory_bytes,omitempty"`
-	// Limits are those of the run's own cgroups, as they were at its start.
+	// Limits are the limits of the run's own cgroups at the start of the run.
 	Limits *Limits `json:"limits,omitempty"`
 	// Writeback holds the kernel's vm.dirty_* settings by name.
 	Writeback map[string]int64 `json:"writeback,omitempty"`
 }
 
-// Qualifies reports whether a volume can get a verdict on h. That needs direct I/O and control of the page
-// cache, which storebench has only on Linux.
+// Qualifies reports whether a volume can get a verdict on h. A verdict needs direct I/O and control of
+// the page cache, which storebench has only on Linux.
 func (h Host) Qualifies() bool { return h.OS == "linux" || h.OS == "" }
 
 // UsableCPUs returns the number of CPUs that a run may use, which a quota can make fractional.
@@ -34,13 +33,16 @@ func (h Host) UsableCPUs() float64 {
 	return float64(h.CPUs)
 }
 
-// UsableMemory returns the bytes of memory of the machine, or the limit of its container if that is lower. It is 0 if
-// both are unknown.
+// UsableMemory returns the machine's memory in bytes, or the container's limit if the limit is lower. It
+// returns 0 if both are unknown.
 func (h Host) UsableMemory() int64 {
-	if h.Limits != nil && h.Limits.Memory > 0 {
-		return min(h.Limits.Memory, cmp.Or(h.Memory, h.Limits.Memory))
+	if h.Limits == nil || h.Limits.Memory <= 0 {
+		return h.Memory
 	}
-	return h.Memory
+	if h.Memory == 0 {
+		return h.Limits.Memory
+	}
+	return min(h.Limits.Memory, h.Memory)
 }
 
 // Limits are the effective limits of a process's cgroup and its visible
@@ -79,23 +81,34 @@ func (l *Limits) IOLimitOn(device string) *IOLimit {
 // nvme0n1p2 of nvme0n1.
 func isOnDisk(device, disk string) bool {
 	const digits = "0123456789"
-	number, same := strings.CutPrefix(device, disk)
-	if same && number != "" && strings.TrimRight(disk, digits) != disk {
-		number, same = strings.CutPrefix(number, "p")
+	partition, hasPrefix := strings.CutPrefix(device, disk)
+	if disk == "" || !hasPrefix {
+		return false
 	}
-	return disk != "" && same && strings.Trim(number, digits) == ""
+	if partition == "" {
+		return true
+	}
+	// If the name of the disk ends in a digit, a "p" precedes the number of the partition.
+	if strings.TrimRight(disk, digits) != disk {
+		if !strings.HasPrefix(partition, "p") {
+			return false
+		}
+		partition = strings.TrimPrefix(partition, "p")
+	}
+	return strings.Trim(partition, digits) == ""
 }
 
 // String formats the limit like io.max of cgroup v2.
 func (l IOLimit) String() string {
 	text := l.Device
-	for _, limit := range []struct {
-		key string
-		n   int64
-	}{{"rbps", l.ReadBytes}, {"wbps", l.WriteBytes}, {"riops", l.Reads}, {"wiops", l.Writes}} {
-		if limit.n > 0 {
-			text += fmt.Sprintf(" %s=%d", limit.key, limit.n)
+	add := func(key string, limit int64) {
+		if limit > 0 {
+			text += fmt.Sprintf(" %s=%d", key, limit)
 		}
 	}
+	add("rbps", l.ReadBytes)
+	add("wbps", l.WriteBytes)
+	add("riops", l.Reads)
+	add("wiops", l.Writes)
 	return text
 }

@@ -13,7 +13,7 @@ type Free struct {
 	InodesKnown bool  `json:"inodes_known"`
 }
 
-// UnlimitedBytes is the free space from which the value is a placeholder: object store mounts have
+// UnlimitedBytes is the smallest free space that is taken to be a placeholder. Object store mounts have
 // no size and report 1 PiB or more.
 const UnlimitedBytes = 1 << 50
 
@@ -28,7 +28,8 @@ const (
 	QuotaPool = "quota group"
 )
 
-// Available returns the label for Bytes, which names the pool if the value differs from df's.
+// Available returns the label to print after Bytes. The label names the pool if one limits the free space,
+// because Bytes then differs from the output of df.
 func (f Free) Available() string {
 	if f.Pool != "" {
 		return "available in its " + f.Pool

@@ -33,7 +33,7 @@ type Volume struct {
 	InodesFree int64 `json:"inodes_free"`
 
 	// Device is the block device whose counters show the volume's I/O: for an
-	// overlay the one below its upper directory.
+	// overlay, the device of its upper directory.
 	Device Device `json:"device"`
 	// Below lists the underlying layers from the top down, if there is more than one device.
 	Below      []Layer    `json:"below,omitempty"`
@@ -51,17 +51,17 @@ type Volume struct {
 
 // Devices returns the names of the block devices, from the file system's own down to the disks.
 func (v Volume) Devices() (names []string) {
-	add := func(all ...string) {
-		for _, name := range all {
+	add := func(d Device) {
+		for _, name := range []string{d.Name, d.Disk} {
 			if name != "" && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
 	}
-	add(v.Device.Name, v.Device.Disk)
+	add(v.Device)
 	for _, l := range v.Below {
 		if l.Details != nil {
-			add(l.Details.Name, l.Details.Disk)
+			add(*l.Details)
 		}
 	}
 	return names
@@ -69,12 +69,15 @@ func (v Volume) Devices() (names []string) {
 
 // FreeSpace returns the free space at the time of inspection.
 func (v Volume) FreeSpace() Free {
-	return Free{Bytes: v.AvailableBytes, Size: v.SizeBytes, Pool: v.Pool, Inodes: v.InodesFree, InodesKnown: v.Inodes > 0}
+	return Free{
+		Bytes: v.AvailableBytes, Size: v.SizeBytes, Pool: v.Pool,
+		Inodes: v.InodesFree, InodesKnown: v.Inodes > 0,
+	}
 }
 
 // Device is a block device. Empty fields are unknown.
 type Device struct {
-	// Name is the one in /proc/diskstats: a whole disk or a partition.
+	// Name is the device's name in /proc/diskstats: a whole disk or a partition.
 	Name string `json:"name,omitempty"`
 	// Disk is the whole disk that Name is part of; the same as Name for a
 	// whole disk.
