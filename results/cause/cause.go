@@ -17,13 +17,14 @@ const (
 	Semaphore  Name = "io-semaphore" // operations queue for max_concurrent_io
 	Throttle   Name = "throttle"     // an I/O limit above the device, such as a cgroup's
 	Blocked    Name = "blocked"      // a stall while the device is idle, as on a frozen file system
-	FileSystem Name = "file system"  // one on a network, in user space, or that is not durable
+	FileSystem Name = "file system"  // a network, user-space or non-durable file system
 	ThinPool   Name = "thin pool"
-	// CPU is contention on the machine that ran the test, from other tasks or the load itself, which makes a miss inconclusive.
+	// CPU is CPU contention on the test machine, from other tasks or from the load itself. It makes a miss
+	// inconclusive.
 	CPU Name = "CPU"
-	// CPUSpeed is work that the machine's CPUs need that long for, such as decryption.
+	// CPUSpeed is CPU-bound work, such as decryption, that is too slow even without contention.
 	CPUSpeed Name = "CPU speed"
-	Memory   Name = "memory"       // pressure on that machine
+	Memory   Name = "memory"       // memory pressure on the test machine
 	Part     Name = "largest part" // of a server's memory
 	Unknown  Name = "unknown"
 
@@ -42,7 +43,8 @@ type Cause struct {
 	// cgroup's limit that the I/O came close to, if any.
 	Stats   *Stats          `json:"-"`
 	IOLimit *system.IOLimit `json:"-"`
-	// In a running cluster, Sign is what was observed, and Value its size. Delay is that of the slowest server.
+	// In a running cluster, Sign is the observation, and Value is its number if the sign has one. Delay holds
+	// the probe latencies of the slowest server.
 	Sign  Sign         `json:"-"`
 	Value float64      `json:"-"`
 	Delay *ServerDelay `json:"-"`
@@ -52,7 +54,7 @@ type Cause struct {
 type Case struct {
 	Volume   system.Volume
 	Limits   *system.Limits   // of the run's cgroups; may be nil
-	Readings measure.Readings // those that miss the threshold
+	Readings measure.Readings // the readings that miss the threshold
 
 	Seconds float64 // the latency; 0 for other metrics
 	Bound   float64 // the threshold on that latency, in seconds
@@ -61,12 +63,14 @@ type Case struct {
 	Shortfall bool
 	// CPURuledOut reports that the caller has evidence against CPU contention as the cause.
 	CPURuledOut bool
-	// UnderLoad reports that the latency is that of the workload, which can use up the CPUs by itself.
+	// UnderLoad reports that the latency was measured under the workload, which can use up the CPUs by
+	// itself.
 	UnderLoad bool
 
-	// Find sets these from Limits: the I/O limit that the readings came close to, and whether that is on an
-	// underlying device, so that the observed device looks busy.
-	ioLimit      *system.IOLimit
+	// ioLimit is the I/O limit that the readings came close to, if any. Find sets it from Limits.
+	ioLimit *system.IOLimit
+	// ioLimitBelow reports that ioLimit is on an underlying device, which makes the observed device look
+	// busy.
 	ioLimitBelow bool
 }
 
@@ -75,7 +79,7 @@ func (c Case) is(m metrics.Metric) bool { return len(c.Readings) > 0 && c.Readin
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
 // between slow volumes and busy machines, in which no rule applies.
-// Those for CPU time are with measure.SystemStats.CPULost.
+// The thresholds on lost CPU time are measure.CPUContentionLow and measure.CPUContentionHigh.
 const (
 	MemoryPressure = 0.2  // PSI memory some
 	IOPressure     = 0.25 // PSI io some
@@ -101,30 +105,33 @@ const (
 	deviceRequest  = 0.1  // of the latency, spent in one request
 	deviceIdle     = 0.1  // utilization
 	ioIdle         = 0.05 // PSI io some, if no task waits for a block device
-	// beforeStall is the utilization that a step can cause in a canary round: up to 1 s before a
-	// stall of 2 s.
+	// beforeStall is the device utilization that a canary round can show although the device was idle during
+	// its stall: another step may keep the device busy for up to 1 s before a stall of 2 s.
 	beforeStall = 1.0 / 3
 )
 
-// Find returns the cause of a missed threshold. It is CPU only if the rounds had CPU
-// contention and the device was not slow, which makes the miss inconclusive. Load never explains data loss.
+// Find returns the cause of a missed threshold. The cause is CPU, which makes the miss inconclusive, only if
+// the rounds had CPU contention and the device was not slow. CPU contention never explains data loss.
 func Find(c Case) Cause {
 	s := observe(c.Readings)
 	c.ioLimit, c.ioLimitBelow = c.reachedIOLimit()
 	name := s.classify(c)
-	if (name == Device || name == Unknown) && s.cpuBound(c) {
+	cpuMayExplain := name == Device || name == Unknown
+	if cpuMayExplain && s.cpuBound(c) {
 		name = CPU
 	}
 	return Cause{Name: name, Stats: &s, IOLimit: c.ioLimit}
 }
 
-// OfIncident returns the layer that hung or returned an error: a throttle that the readings before it
-// show, the block device if there is one, or else the file system.
+// OfIncident returns the layer that hung or returned an error. In order of precedence, this is a network file
+// system, a throttle that the readings before the incident show, the block device, or the file system.
 func OfIncident(c Case) Cause {
 	s := observe(c.Readings)
-	c.ioLimit, _ = c.reachedIOLimit() // a hung device is busy too
+	// ioLimitBelow stays false, so that a busy device rules out a throttle: a hung device is busy too.
+	c.ioLimit, _ = c.reachedIOLimit()
 	switch {
 	case system.IsNetwork(c.Volume.FileSystem):
+		return Cause{Name: FileSystem}
 	case s.throttled(c):
 		return Cause{Name: Throttle, Stats: &s, IOLimit: c.ioLimit}
 	case c.Volume.Device.Name != "":
@@ -136,51 +143,63 @@ func OfIncident(c Case) Cause {
 // SlowDevice reports whether the mean request latency of the readings' rounds reached DeviceSlow.
 func SlowDevice(readings measure.Readings) bool { return observe(readings).deviceSlow(Case{}) }
 
-// reachedIOLimit returns the cgroup I/O limit that a round came close to, if any. below reports that it is
-// on an underlying device: systemd sets it on the disk below a logical volume.
+// reachedIOLimit returns the first cgroup I/O limit that a round came close to, or nil. below reports that
+// the limit is on an underlying device: systemd sets a limit on the disk below a logical volume.
 func (c Case) reachedIOLimit() (limit *system.IOLimit, below bool) {
-	// Rounds have idle moments, so half of a limit is close. On an underlying device only a close
-	// match distinguishes the limit from a saturated disk.
-	const nearShare, nearShareBelow = 0.5, 0.9
+	const (
+		// Rounds have idle moments, so half of a limit is close.
+		nearShare = 0.5
+		// On an underlying device, only a close match distinguishes the limit from a saturated disk.
+		nearShareBelow = 0.9
+	)
 	for _, r := range c.Readings {
-		d := r.System.Device
-		if d == nil {
+		observed := r.System.Device
+		if observed == nil {
 			continue
 		}
-		names := []string{d.Name}
-		if d.Name == c.Volume.Device.Name {
+		names := []string{observed.Name}
+		if observed.Name == c.Volume.Device.Name {
 			names = c.Volume.Devices()
 		}
 		for _, name := range names {
+			below = name != observed.Name
 			share := nearShare
-			if name != d.Name {
+			if below {
 				share = nearShareBelow
 			}
-			near := func(done uint64, maxRate int64) bool {
-				return maxRate > 0 && float64(done) >= share*float64(maxRate)*r.Elapsed
-			}
-			if l := c.Limits.IOLimitOn(name); l != nil {
-				nearIOPS := near(d.Reads, l.Reads) || near(d.Writes, l.Writes)
-				nearThroughput := near(d.ReadBytes, l.ReadBytes) || near(d.WrittenBytes, l.WriteBytes)
-				if nearIOPS || nearThroughput {
-					return l, name != d.Name
-				}
+			limit = c.Limits.IOLimitOn(name)
+			if limit != nil && usedShareOfLimit(r.Round, limit, share) {
+				return limit, below
 			}
 		}
 	}
 	return nil, false
 }
 
+// usedShareOfLimit reports whether the device of a round reached the given share of any rate in limit.
+func usedShareOfLimit(round *measure.Round, limit *system.IOLimit, share float64) bool {
+	reached := func(done uint64, maxRate int64) bool {
+		return maxRate > 0 && float64(done) >= share*float64(maxRate)*round.Elapsed
+	}
+	d := round.System.Device
+	reachedIOPS := reached(d.Reads, limit.Reads) || reached(d.Writes, limit.Writes)
+	reachedThroughput := reached(d.ReadBytes, limit.ReadBytes) || reached(d.WrittenBytes, limit.WriteBytes)
+	return reachedIOPS || reachedThroughput
+}
+
 // classify returns the first cause whose rule applies. The semaphore comes before the device,
-// because a queue in front of a slow disk makes it look idle.
+// because a queue in front of a slow disk makes the disk look idle.
 func (s Stats) classify(c Case) Name {
 	atIOLimit := c.ioLimit != nil && s.throttled(c)
+	evidenceAgainstCPU := s.deviceSlow(c) || atIOLimit || c.CPURuledOut
+	waitedForSemaphore := s.Total > 0 && s.Waited/s.Total >= semaphoreShare
+	waitedInUserSpace := system.IsUserSpace(c.Volume.FileSystem) && s.noIOWait()
 	switch {
-	case c.is(metrics.CatchupMissing):
+	case c.is(metrics.CatchupMissing): // data loss, which no load explains
 		return s.lowestLayer(c)
-	case s.cpuContended() && !s.deviceSlow(c) && !atIOLimit && !c.CPURuledOut:
+	case s.cpuContended() && !evidenceAgainstCPU:
 		return CPU
-	case s.Total > 0 && s.Waited/s.Total >= semaphoreShare:
+	case waitedForSemaphore:
 		return Semaphore
 	case s.throttled(c):
 		return Throttle
@@ -192,7 +211,7 @@ func (s Stats) classify(c Case) Name {
 		return Memory
 	case s.deviceBound(c):
 		return Device
-	case system.IsNetwork(c.Volume.FileSystem), system.IsUserSpace(c.Volume.FileSystem) && s.noIOWait():
+	case system.IsNetwork(c.Volume.FileSystem), waitedInUserSpace:
 		return FileSystem
 	case c.Shortfall:
 		return s.lowestLayer(c)
@@ -200,7 +219,7 @@ func (s Stats) classify(c Case) Name {
 	return Unknown
 }
 
-// lowestLayer returns the lowest layer of the volume that is known.
+// lowestLayer returns Device if the volume is known to have a block device, and otherwise FileSystem.
 func (s Stats) lowestLayer(c Case) Name {
 	if s.Device != "" || c.Volume.Device.Name != "" {
 		return Device
@@ -214,15 +233,19 @@ func (s Stats) cpuContended() bool {
 	return s.Lost >= measure.CPUContentionHigh || s.CPUBusy >= CPUSaturated
 }
 
-// cpuBound reports whether the workload kept the CPUs busy most of the time, and busier than a device that was not slow.
+// cpuBound reports whether the workload itself used up the CPUs: they were busy most of the time, mostly with
+// this run, and busier than the device, which was not slow.
 func (s Stats) cpuBound(c Case) bool {
-	busiest := s.CPUBusy > max(CPUBusy, s.Busy)
+	if !c.UnderLoad || c.CPURuledOut || s.deviceSlow(c) {
+		return false
+	}
+	cpusBusiest := s.CPUBusy > max(CPUBusy, s.Busy)
 	mostlyOurs := s.CPUOwn >= s.CPUBusy/2
-	return c.UnderLoad && busiest && mostlyOurs && !s.deviceSlow(c) && !c.CPURuledOut
+	return cpusBusiest && mostlyOurs
 }
 
-// deviceSlow reports whether the mean request latency reached DeviceSlow or half of a latency bound.
-// A durable operation needs two requests: a write, then a flush.
+// deviceSlow reports whether the mean request latency reached DeviceSlow, or half of the threshold on
+// the latency. Half is enough because a durable operation needs two requests: a write, then a flush.
 func (s Stats) deviceSlow(c Case) bool {
 	if c.Bound > 0 {
 		return s.requestLatency() >= min(DeviceSlow, c.Bound/2)
@@ -230,8 +253,8 @@ func (s Stats) deviceSlow(c Case) bool {
 	return s.requestLatency() >= DeviceSlow
 }
 
-// deviceBound reports whether operations waited for a busy device. Utilization alone does not show
-// that, since a multi-queue device serves requests in parallel.
+// deviceBound reports whether operations waited for a busy device. High utilization alone is no
+// evidence, since a multi-queue device serves requests in parallel.
 func (s Stats) deviceBound(c Case) bool {
 	longRequests := s.requestLatency() >= deviceRequest*c.Seconds
 	queued := c.Max || s.Busy >= DeviceSaturated
@@ -245,27 +268,29 @@ func (s Stats) deviceBound(c Case) bool {
 func (s Stats) throttled(c Case) bool {
 	if c.ioLimit != nil {
 		deviceHadCapacity := c.ioLimitBelow || s.Busy < DeviceBusy
-		return deviceHadCapacity && (s.IO >= IOPressure || !s.HasPressure)
+		tasksMayHaveWaited := s.IO >= IOPressure || !s.HasPressure
+		return deviceHadCapacity && tasksMayHaveWaited
 	}
 	// A multipath head may not count its requests, and a network volume has no counters.
-	counted := s.requestLatency() > 0 && !system.IsNetwork(c.Volume.FileSystem)
-	// A wait for I/O ends only when its task runs again, so lost CPU time inflates it.
+	requestsCounted := s.requestLatency() > 0 && !system.IsNetwork(c.Volume.FileSystem)
+	// A wait for I/O ends only when its task runs again, so lost CPU time inflates the I/O pressure.
 	tasksWaited := s.IO >= max(IOPressure, 2*s.Lost)
 	fast := c.Seconds == 0 || s.requestLatency() < deviceRequest*c.Seconds
 	idleAndFast := s.Busy < deviceIdle && fast
-	return counted && tasksWaited && idleAndFast
+	return requestsCounted && tasksWaited && idleAndFast
 }
 
-// blocked reports whether a small write stalled while the device was idle and no task waited for it.
-// One waiting task hardly shows among many busy CPUs, so a reached limit or a stalled request rules it out.
+// blocked reports whether the canary's write stalled while the device was idle and no task waited for I/O.
 func (s Stats) blocked(c Case) bool {
 	stalled := c.is(metrics.IOStall) && c.Seconds >= measure.StallSeconds
 	observed := s.Device != "" && s.HasPressure
-	idle := s.Busy < beforeStall && s.IO < s.Busy+ioIdle
-	otherCause := c.ioLimit != nil || s.requestLatency() >= DeviceStall || s.cpuContended()
 	if !stalled || !observed {
 		return false
 	}
+	idle := s.Busy < beforeStall && s.IO < s.Busy+ioIdle
+	// One waiting task hardly shows in the PSI of many busy CPUs, so any sign of another cause takes
+	// precedence.
+	otherCause := c.ioLimit != nil || s.requestLatency() >= DeviceStall || s.cpuContended()
 	return idle && !otherCause
 }
 

@@ -11,17 +11,21 @@ import (
 	"storebench/results/measure"
 )
 
-// The rule for a cause in a running cluster; see among.
+// Thresholds for the cause in a running cluster; see probeDelays.classify.
 const (
 	// minDelay is the mean delay, in seconds, from which a layer is slow. Healthy network volumes
 	// need a few milliseconds for an fsync.
 	minDelay = 0.02
-	// dominance is the factor by which a delay must exceed that of the other layers.
+	// dominance is the factor by which a delay must exceed the delays of the other layers.
 	dominance = 3
-	// A layer also delays the writes that pass through it, by up to these factors: a write is replicated, and
-	// queues behind the workload on a saturated link. Measured there, a round trip took 1/12 of two writes, and on
-	// a hung volume 1/500 (one run each).
-	clientFactor, roundTripFactor = 3, 25
+	// clientFactor and roundTripFactor are the largest multiples of the client's delay and of a round trip
+	// that can appear in the latency of a write, because a write is replicated, and queues behind the
+	// workload on a saturated link. A round trip took 1/12 of the time of two writes on a saturated link, and
+	// 1/500 on a hung volume (one run each).
+	clientFactor    = 3
+	roundTripFactor = 25
+	// maxReconnect is the time, in seconds, within which a client reconnects if another server is available.
+	maxReconnect = 1
 	// defaultMaxAckPending is JsDefaultMaxAckPending in nats-server's consumer.go.
 	defaultMaxAckPending = 1000
 	// maxFollowerLag, in seconds, is far below the delay of a link on which a candidate loses its elections.
@@ -52,103 +56,158 @@ const (
 type ServerDelay struct {
 	Server                  string
 	RoundTrip, Write, Fsync float64
-	queueing                float64 // the part of Write beyond the server's fastest one, which distance cannot explain
+	// queueing is Write minus the server's fastest write: the part that network distance cannot explain.
+	queueing float64
 }
 
-// local returns the delay of the probes without the distance.
+// local returns the delay of the probes without the network distance.
 func (d ServerDelay) local() float64 { return d.queueing + d.Fsync }
 
-// InCluster returns the cause of a threshold on a metric that a running cluster missed in the given
-// readings. That of one server's threshold includes this server.
+// InCluster returns the cause of a missed threshold in a running cluster. missed are the readings that miss
+// the threshold. If the threshold is about one server, the subject, and the probes do not blame that server,
+// then only the probes of that server are examined.
 func InCluster(run *results.Run, metric metrics.Metric, subject string, missed measure.Readings) Cause {
 	if run.HasIncident(results.Rejected, results.StoreFull) {
 		return Cause{Name: ServerError, Sign: Rejection}
 	}
 	acks := run.Rounds.Readings(metrics.PublishAck)
-	failed := acks.Where(func(r measure.Reading) bool { return r.Latency != nil && r.Latency.Lost() > 0 })
-	if !metric.Is(metrics.Histogram) && len(failed) > 0 { // a total has no time of its own
-		missed = failed
+	lostAcks := acks.Where(func(r measure.Reading) bool { return r.Latency != nil && r.Latency.Lost() > 0 })
+	if !metric.Is(metrics.Histogram) && len(lostAcks) > 0 {
+		// A total does not show when the problem occurred, so examine the rounds that lost publishes.
+		missed = lostAcks
 	}
-	found := among(run, run.Cluster.Servers, missed)
-	if metric.Is(metrics.PerServer) && subject != "" && !slices.Contains(found.Servers, subject) {
-		return among(run, []string{subject}, missed)
+
+	found := fromProbes(run, run.Cluster.Servers, missed)
+	aboutOneServer := metric.Is(metrics.PerServer) && subject != ""
+	if aboutOneServer && !slices.Contains(found.Servers, subject) {
+		return fromProbes(run, []string{subject}, missed)
 	}
-	// Neither a limit on the consumers nor a publish that fails at once slows the probes down.
-	switch limit := run.Cluster.MaxAckPending; {
-	case found.Name != Unknown && found.Name != NetworkOrCPU:
-	case metric == metrics.Undelivered && limit > 0 && limit < defaultMaxAckPending:
-		return Cause{Name: ServerError, Sign: AckLimit, Value: float64(limit)}
-	case found.Name == Unknown && metric == metrics.Get && missed.Merged().Failed > 0:
+	if found.Name != Unknown && found.Name != NetworkOrCPU {
+		return found
+	}
+
+	// The probes do not show a limit on the consumers, nor an operation that fails at once.
+	ackLimit := run.Cluster.MaxAckPending
+	lowAckLimit := ackLimit > 0 && ackLimit < defaultMaxAckPending
+	switch {
+	case metric == metrics.Undelivered && lowAckLimit:
+		return Cause{Name: ServerError, Sign: AckLimit, Value: float64(ackLimit)}
+	case found.Name == NetworkOrCPU:
+		return found
+	case metric == metrics.Get && missed.Merged().Failed > 0:
 		return Cause{Name: ServerError, Sign: FailedGets}
-	case found.Name == Unknown && acks.Merged().Failed > 0:
+	case acks.Merged().Failed > 0:
 		return Cause{Name: ServerError, Sign: FailedPublishes}
 	}
 	return found
 }
 
-// among compares the probes of some servers during the rounds of missed. A layer is the cause only if it
-// is slow and dominates the others.
-func among(run *results.Run, servers []string, missed measure.Readings) Cause {
-	if lost := run.Rounds.Readings(metrics.Disconnected).Median(); lost > 1 { // a reconnect to another server is faster
-		return Cause{Name: Unavailable, Sign: NoConnection, Value: lost}
+// fromProbes returns the cause that the probes of the suspected servers show during the rounds of missed.
+func fromProbes(run *results.Run, suspects []string, missed measure.Readings) Cause {
+	if c, found := unavailability(run, suspects); found {
+		return c
 	}
-	var delays []ServerDelay
-	var unelected []string
-	var roundTrip, jitter, write, queueing, fsync float64 // the largest of any server
-	for _, name := range run.Cluster.Servers {
-		of := func(m metrics.Metric) measure.Readings { return run.Rounds.Readings(m).Of(name) }
-		mean := func(m metrics.Metric) float64 { return meanDuring(of(m), missed) }
-		fastest := func(m metrics.Metric) float64 { return zeroIfNaN(of(m).Merged().AtLeast().Min()) }
-		d := ServerDelay{
-			Server: name, RoundTrip: mean(metrics.RoundTrip),
-			Write: mean(metrics.ReplicatedWrite), Fsync: mean(metrics.FsyncDelay),
-		}
-		// All round trips count: that to the client's own server crosses none of the routes that its writes need.
-		roundTrip, jitter = max(roundTrip, d.RoundTrip), max(jitter, d.RoundTrip-fastest(metrics.RoundTrip))
-		if !slices.Contains(servers, name) {
-			continue
-		}
-		if silence := of(metrics.ServerSilence).Median(); silence >= maxSilence {
-			return Cause{Name: Unavailable, Servers: []string{name}, Sign: Silence, Value: silence}
-		}
-		if d.Write > 0 {
-			d.queueing = d.Write - fastest(metrics.ReplicatedWrite)
-			delays = append(delays, d)
-			write, queueing, fsync = max(write, d.Write), max(queueing, d.queueing), max(fsync, d.Fsync)
-		}
-		lag := of(metrics.FollowerLag)
-		if len(of(metrics.ReplicatedWrite)) == 0 && len(lag) > 0 && lag.Median() < maxFollowerLag {
-			unelected = append(unelected, name)
-		}
-	}
-	client := meanDuring(run.Rounds.Readings(metrics.ClientDelay), missed)
-
-	slowFsync := fsync >= max(minDelay, dominance*queueing)
-	stalledWithFastNetwork := queueing+fsync >= max(minDelay, roundTripFactor*roundTrip)
-	slowNetwork := write >= fsync && roundTrip >= max(minDelay, write/roundTripFactor)
-	stalledBehindDistance := queueing >= minDelay && jitter < minDelay
-	switch {
-	case client >= max(minDelay, max(queueing, fsync)/clientFactor):
-		return Cause{Name: CPU, Sign: LateTimers, Value: client}
-	case slowFsync, stalledWithFastNetwork:
-		return slowest(Device, delays, ServerDelay.local)
-	case slowNetwork && !stalledBehindDistance:
-		return slowest(NetworkOrCPU, delays, func(d ServerDelay) float64 { return d.Write })
-	case len(unelected) > 0:
-		return Cause{Name: Device, Servers: unelected, Sign: LostElections}
-	case len(delays) == 0:
-		return Cause{Name: Unknown, Sign: NoProbe}
-	}
-	return slowest(Unknown, delays, ServerDelay.local)
+	return measureDelays(run, suspects, missed).classify()
 }
 
-// slowest returns a cause that names the servers whose delay is slow and not dominated by another's.
-func slowest(name Name, delays []ServerDelay, delay func(ServerDelay) float64) Cause {
-	d := slices.MaxFunc(delays, func(a, b ServerDelay) int { return cmp.Compare(delay(a), delay(b)) })
-	c := Cause{Name: name, Sign: SlowProbes, Delay: &d}
-	for _, other := range delays {
-		if delay(other) >= max(minDelay, delay(d)/dominance) {
-			c.Servers = append(c.Servers, other.Server)
+// unavailability returns the cause if the client reached no server, or if a suspected server did not answer
+// its peers.
+func unavailability(run *results.Run, suspects []string) (_ Cause, found bool) {
+	if disconnected := run.Rounds.Readings(metrics.Disconnected).Median(); disconnected > maxReconnect {
+		return Cause{Name: Unavailable, Sign: NoConnection, Value: disconnected}, true
+	}
+	for _, server := range run.Cluster.Servers {
+		silence := run.Rounds.Readings(metrics.ServerSilence).Of(server).Median()
+		if slices.Contains(suspects, server) && silence >= maxSilence {
+			return Cause{Name: Unavailable, Servers: []string{server}, Sign: Silence, Value: silence}, true
+		}
+	}
+	return Cause{}, false
+}
+
+// probeDelays are the mean latencies of the probes during some rounds, in seconds.
+type probeDelays struct {
+	servers   []ServerDelay // the suspected servers that have write samples
+	unelected []string      // the suspected servers that kept up as followers, but never led a probe
+
+	write, queueing, fsync float64 // the largest values in servers
+	roundTrip              float64 // the largest of any server
+	jitter                 float64 // the largest excess of a server's mean round trip over its fastest one
+	client                 float64 // how late the client's timers ran
+}
+
+// measureDelays returns the delays during the rounds of missed.
+func measureDelays(run *results.Run, suspects []string, missed measure.Readings) probeDelays {
+	p := probeDelays{client: meanDuring(run.Rounds.Readings(metrics.ClientDelay), missed)}
+	for _, server := range run.Cluster.Servers {
+		roundTrips := run.Rounds.Readings(metrics.RoundTrip).Of(server)
+		writes := run.Rounds.Readings(metrics.ReplicatedWrite).Of(server)
+		fsyncs := run.Rounds.Readings(metrics.FsyncDelay).Of(server)
+		d := ServerDelay{
+			Server:    server,
+			RoundTrip: meanDuring(roundTrips, missed),
+			Write:     meanDuring(writes, missed),
+			Fsync:     meanDuring(fsyncs, missed),
+		}
+
+		// The round trips to all servers count, because the round trip to the client's own server crosses
+		// none of the routes over which that server replicates its writes.
+		p.roundTrip = max(p.roundTrip, d.RoundTrip)
+		p.jitter = max(p.jitter, d.RoundTrip-minLatency(roundTrips))
+		if !slices.Contains(suspects, server) {
+			continue
+		}
+
+		if d.Write > 0 {
+			d.queueing = d.Write - minLatency(writes)
+			p.servers = append(p.servers, d)
+			p.write = max(p.write, d.Write)
+			p.queueing = max(p.queueing, d.queueing)
+			p.fsync = max(p.fsync, d.Fsync)
+		}
+		lag := run.Rounds.Readings(metrics.FollowerLag).Of(server)
+		keptUp := len(lag) > 0 && lag.Median() < maxFollowerLag
+		if keptUp && len(writes) == 0 {
+			p.unelected = append(p.unelected, server)
+		}
+	}
+	return p
+}
+
+// classify returns the layer that explains the delays: the client, the servers' volumes or the network. A
+// layer is the cause only if it is slow and dominates the others.
+func (p probeDelays) classify() Cause {
+	serverDelay := max(p.queueing, p.fsync)
+	slowClient := p.client >= max(minDelay, serverDelay/clientFactor)
+	slowFsync := p.fsync >= max(minDelay, dominance*p.queueing)
+	stalledWithFastNetwork := p.queueing+p.fsync >= max(minDelay, roundTripFactor*p.roundTrip)
+	slowNetwork := p.write >= p.fsync && p.roundTrip >= max(minDelay, p.write/roundTripFactor)
+	// A long but steady round trip does not explain writes that queue.
+	queuedWithSteadyNetwork := p.queueing >= minDelay && p.jitter < minDelay
+	switch {
+	case slowClient:
+		return Cause{Name: CPU, Sign: LateTimers, Value: p.client}
+	case slowFsync, stalledWithFastNetwork:
+		return blameSlowest(Device, p.servers, ServerDelay.local)
+	case slowNetwork && !queuedWithSteadyNetwork:
+		return blameSlowest(NetworkOrCPU, p.servers, func(d ServerDelay) float64 { return d.Write })
+	case len(p.unelected) > 0:
+		return Cause{Name: Device, Servers: p.unelected, Sign: LostElections}
+	case len(p.servers) == 0:
+		return Cause{Name: Unknown, Sign: NoProbe}
+	}
+	return blameSlowest(Unknown, p.servers, ServerDelay.local)
+}
+
+// blameSlowest returns a cause that lists each server whose delay is at least minDelay and is not dominated
+// by the delay of the slowest server. servers must not be empty.
+func blameSlowest(name Name, servers []ServerDelay, delay func(ServerDelay) float64) Cause {
+	slowest := slices.MaxFunc(servers, func(a, b ServerDelay) int { return cmp.Compare(delay(a), delay(b)) })
+	cutoff := max(minDelay, delay(slowest)/dominance)
+	c := Cause{Name: name, Sign: SlowProbes, Delay: &slowest}
+	for _, server := range servers {
+		if delay(server) >= cutoff {
+			c.Servers = append(c.Servers, server.Server)
 		}
 	}
 	return c
@@ -164,6 +223,11 @@ func meanDuring(readings, periods measure.Readings) float64 {
 		})
 	})
 	return zeroIfNaN(during.Merged().AtLeast().Mean())
+}
+
+// minLatency returns the shortest latency of the readings, or 0 if they have no samples.
+func minLatency(readings measure.Readings) float64 {
+	return zeroIfNaN(readings.Merged().AtLeast().Min())
 }
 
 func zeroIfNaN(x float64) float64 {

@@ -16,67 +16,120 @@ type Stats struct {
 	IO, Memory  float64 // PSI some
 
 	CPUBusy            float64 // utilization of all CPUs
-	CPUOwn             float64 // the part of that which the run used
-	Lost, Steal, Quota float64 // shares of the CPU time
+	CPUOwn             float64 // the part of CPUBusy that the run used
+	Lost, Steal, Quota float64 // shares of the CPU time: lost for any reason, stolen, and throttled by a quota
 
-	// Waits for the I/O semaphore. Total is the latency of all operations, in seconds like the waits.
-	SemaphoreSize          int
-	PendingWaits           int64
-	Waited, MaxWait, Total float64
+	// These fields cover the rounds that have statistics of the I/O semaphore.
+	SemaphoreSize   int
+	PendingWaits    int64   // waits that had not ended with their round
+	Waited, MaxWait float64 // the sum and the maximum of the waits, seconds
+	Total           float64 // the sum of the latencies of all operations, seconds
 }
 
 // observe aggregates the system statistics of the readings' rounds.
 func observe(readings measure.Readings) Stats {
 	s := Stats{Stopped: len(readings) > 0, Lost: readings.Rounds().CPULost()}
-	devices, pressures, cpus, busiest := 0.0, 0.0, 0.0, -1.0
 	for _, r := range readings {
 		s.Stopped = s.Stopped && endsInStall(r)
 		s.addSemaphoreWaits(r)
-		if d := r.System.Device; d != nil {
-			devices++
-			s.Busy += d.Busy
-			s.Flush, s.Write, s.Read = s.Flush+d.FlushSeconds, s.Write+d.WriteSeconds, s.Read+d.ReadSeconds
-			if r.Elapsed > 0 {
-				s.IOPS += float64(d.Writes) / r.Elapsed
-				s.Throughput += float64(d.WrittenBytes) / r.Elapsed
-			}
-			if d.Busy > busiest {
-				s.Device, busiest = d.Name, d.Busy
-			}
-		}
-		if p := r.System.Pressure; p != nil {
-			pressures++
-			s.IO, s.Memory, s.HasPressure = s.IO+p.IO, s.Memory+p.Memory, true
-		}
-		if c := r.System.CPU; c != nil {
-			cpus++
-			s.CPUBusy += c.Busy
-			s.CPUOwn += c.Own
-			s.Steal, s.Quota = s.Steal+c.Steal, s.Quota+c.Throttled
-		}
 	}
-	devices, pressures, cpus = max(1, devices), max(1, pressures), max(1, cpus)
-	s.Busy, s.Flush, s.Write, s.Read = s.Busy/devices, s.Flush/devices, s.Write/devices, s.Read/devices
-	s.IO, s.Memory = s.IO/pressures, s.Memory/pressures
-	s.IOPS, s.Throughput = s.IOPS/devices, s.Throughput/devices
-	s.CPUBusy, s.Steal, s.Quota = s.CPUBusy/cpus, s.Steal/cpus, s.Quota/cpus
-	s.CPUOwn /= cpus
+	s.setDeviceMeans(readings)
+	s.setPressureMeans(readings)
+	s.setCPUMeans(readings)
 	return s
 }
 
-// addSemaphoreWaits adds the waits of a round. The server's counters omit those still pending at
-// the end; each is taken to have lasted the whole round.
-func (s *Stats) addSemaphoreWaits(r measure.Reading) {
-	w := r.System.Semaphore
-	if w == nil || r.Latency == nil {
+// setDeviceMeans sets the means of the device statistics, and the name of the busiest device.
+func (s *Stats) setDeviceMeans(readings measure.Readings) {
+	var observed float64
+	maxBusy := -1.0
+	for _, r := range readings {
+		d := r.System.Device
+		if d == nil {
+			continue
+		}
+		observed++
+		s.Busy += d.Busy
+		s.Flush += d.FlushSeconds
+		s.Write += d.WriteSeconds
+		s.Read += d.ReadSeconds
+		if r.Elapsed > 0 {
+			s.IOPS += float64(d.Writes) / r.Elapsed
+			s.Throughput += float64(d.WrittenBytes) / r.Elapsed
+		}
+		if d.Busy > maxBusy {
+			maxBusy = d.Busy
+			s.Device = d.Name
+		}
+	}
+	if observed == 0 {
 		return
 	}
-	d := measure.Rounds{*r.Round}.Readings(r.Metric).Merged() // the waits are those of all stream groups
-	s.SemaphoreSize, s.PendingWaits, s.MaxWait = w.Size, s.PendingWaits+w.Waiters, max(s.MaxWait, w.Max)
-	s.Waited += w.Seconds + float64(w.Waiters)*r.Elapsed
-	s.Total += float64(d.Unfinished) * r.Elapsed
-	if d.Count() > 0 {
-		s.Total += d.Mean() * float64(d.Count())
+	s.Busy /= observed
+	s.Flush /= observed
+	s.Write /= observed
+	s.Read /= observed
+	s.IOPS /= observed
+	s.Throughput /= observed
+}
+
+// setPressureMeans sets the means of the PSI values.
+func (s *Stats) setPressureMeans(readings measure.Readings) {
+	var observed float64
+	for _, r := range readings {
+		if p := r.System.Pressure; p != nil {
+			observed++
+			s.IO += p.IO
+			s.Memory += p.Memory
+		}
+	}
+	if observed == 0 {
+		return
+	}
+	s.HasPressure = true
+	s.IO /= observed
+	s.Memory /= observed
+}
+
+// setCPUMeans sets the means of the CPU statistics, except for Lost.
+func (s *Stats) setCPUMeans(readings measure.Readings) {
+	var observed float64
+	for _, r := range readings {
+		if cpu := r.System.CPU; cpu != nil {
+			observed++
+			s.CPUBusy += cpu.Busy
+			s.CPUOwn += cpu.Own
+			s.Steal += cpu.Steal
+			s.Quota += cpu.Throttled
+		}
+	}
+	if observed == 0 {
+		return
+	}
+	s.CPUBusy /= observed
+	s.CPUOwn /= observed
+	s.Steal /= observed
+	s.Quota /= observed
+}
+
+// addSemaphoreWaits adds the I/O semaphore waits of a round, and the latencies that contain them. The
+// server's counters omit waits that were still pending at the end. Each pending wait, like each unfinished
+// operation, is taken to have lasted the whole round.
+func (s *Stats) addSemaphoreWaits(r measure.Reading) {
+	waits := r.System.Semaphore
+	if waits == nil || r.Latency == nil {
+		return
+	}
+	s.SemaphoreSize = waits.Size
+	s.PendingWaits += waits.Waiters
+	s.MaxWait = max(s.MaxWait, waits.Max)
+	s.Waited += waits.Seconds + float64(waits.Waiters)*r.Elapsed
+
+	// All stream groups share the semaphore, so the latencies of all groups count.
+	latency := measure.Rounds{*r.Round}.Readings(r.Metric).Merged()
+	s.Total += float64(latency.Unfinished) * r.Elapsed
+	if latency.Count() > 0 {
+		s.Total += latency.Mean() * float64(latency.Count())
 	}
 }
 
@@ -85,11 +138,13 @@ func endsInStall(r measure.Reading) bool {
 	if r.Latency == nil || r.Latency.Unfinished == 0 {
 		return false
 	}
-	last := r.Elapsed
-	for _, s := range r.Latency.Slices() {
-		last = s.Start + s.Width
+	timeSlices := r.Latency.Slices()
+	if len(timeSlices) == 0 {
+		return false
 	}
-	return r.Elapsed-last >= measure.StallSeconds
+	last := timeSlices[len(timeSlices)-1]
+	lastCompletion := last.Start + last.Width
+	return r.Elapsed-lastCompletion >= measure.StallSeconds
 }
 
 // requestLatency returns the mean device latency of the slowest kind of request, in seconds.
