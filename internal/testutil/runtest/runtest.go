@@ -30,7 +30,8 @@ func Threshold(t testing.TB, text string, level profiles.Level) profiles.Thresho
 	if err != nil {
 		t.Fatal(err)
 	}
-	threshold.Level, threshold.Why = level, "test rationale"
+	threshold.Level = level
+	threshold.Why = "test rationale"
 	return threshold
 }
 
@@ -72,34 +73,36 @@ func Empty(t testing.TB, thresholds ...string) *results.Run {
 func New(t testing.TB, rounds []measure.Round, thresholds ...string) *results.Run {
 	t.Helper()
 	run := Empty(t, thresholds...)
-	if step := AddStep(run, "fsync", rounds...); !step.Measures(metrics.Fsync) {
+	step := AddStep(run, "fsync", rounds...)
+	if !step.Measures(metrics.Fsync) {
 		step.Metrics = append(step.Metrics, metrics.Fsync)
 	}
 	return run
 }
 
-// AddStep adds a step that is expected to measure the metrics of its rounds, and returns it.
+// AddStep adds a step that is expected to measure the metrics of its rounds, and the shares that are derived
+// from them. The returned pointer is valid until the next step is added.
 func AddStep(run *results.Run, name string, rounds ...measure.Round) *results.Step {
 	for _, r := range rounds {
-		r.Step, r.Measurements = name, slices.Clone(r.Measurements)
+		r.Step = name
+		r.Measurements = slices.Clone(r.Measurements)
 		run.Rounds = append(run.Rounds, r)
 	}
 	step := results.Step{Name: name, Metrics: measure.Rounds(rounds).Metrics(), Rounds: len(rounds), Seconds: 1}
-	for capacity, share := range map[metrics.Metric]metrics.Metric{
-		metrics.WriteIOPS: metrics.IOPSShare, metrics.WriteThroughput: metrics.ThroughputShare,
-	} {
-		if step.Measures(capacity) {
-			step.Metrics = append(step.Metrics, share)
-		}
+	if step.Measures(metrics.WriteIOPS) {
+		step.Metrics = append(step.Metrics, metrics.IOPSShare)
+	}
+	if step.Measures(metrics.WriteThroughput) {
+		step.Metrics = append(step.Metrics, metrics.ThroughputShare)
 	}
 	slices.SortFunc(step.Metrics, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
 	run.Steps = append(run.Steps, step)
 	return &run.Steps[len(run.Steps)-1]
 }
 
-// AddScalar adds a step, named after the metric, with three rounds whose value is x.
-func AddScalar(run *results.Run, metric metrics.Metric, x float64) *results.Step {
-	return AddStep(run, string(metric), Values(metric, x, x, x)...)
+// AddScalar adds a step, named after the metric, with three rounds of the same value.
+func AddScalar(run *results.Run, metric metrics.Metric, value float64) *results.Step {
+	return AddStep(run, string(metric), Values(metric, value, value, value)...)
 }
 
 // Demand is what a workload step measured, in operations and bytes per second.
@@ -176,7 +179,8 @@ func LatenciesOf(metric metrics.Metric, batches ...Batch) measure.Round {
 	return Round(measure.Latency(metric, Distribution(batches...)))
 }
 
-// WithDistribution returns r after applying change to its first measurement, to add failed or missed operations.
+// WithDistribution applies change to the latencies of the first measurement of r, for example to add failed
+// or missed operations, and returns r.
 func WithDistribution(r measure.Round, change func(*measure.Distribution)) measure.Round {
 	change(r.Measurements[0].Latency)
 	return r
@@ -189,9 +193,9 @@ func WithSystem(r measure.Round, stats measure.SystemStats) measure.Round {
 }
 
 // Values returns a round for each value of a metric.
-func Values(metric metrics.Metric, all ...float64) (rounds []measure.Round) {
-	for _, x := range all {
-		rounds = append(rounds, Round(measure.Value(metric, x)))
+func Values(metric metrics.Metric, values ...float64) (rounds []measure.Round) {
+	for _, value := range values {
+		rounds = append(rounds, Round(measure.Value(metric, value)))
 	}
 	return rounds
 }
@@ -205,7 +209,9 @@ func Repeat(n int, r measure.Round) []measure.Round {
 func Full(t testing.TB) *results.Run {
 	t.Helper()
 	slow := WithDistribution(Latencies(Ops(1000, ms), Ops(40, 700*ms)), func(d *measure.Distribution) {
-		d.Failed, d.Missed, d.Unfinished = 1, 2, 3
+		d.Failed = 1
+		d.Missed = 2
+		d.Unfinished = 3
 	})
 	slow.System = measure.SystemStats{
 		Semaphore: &measure.SemaphoreWaits{Size: 6, Waiters: 2, Waits: 9, Seconds: 1.5, Max: .5},
@@ -217,8 +223,10 @@ func Full(t testing.TB) *results.Run {
 	run := New(t, []measure.Round{Latencies(Ops(1000, ms)), slow},
 		"fsync.p99 < 10ms", "fsync.max < 2s", "fsync.rate > 10/s")
 	run.Steps = append(run.Steps, results.Step{Name: "tape", Metrics: []metrics.Metric{metrics.DirSync}, Skipped: true})
-	run.Volume.Device.Name, run.Volume.Device.Rotational = "vdb", new(true)
-	run.Labels, run.Notes = map[string]string{"class": "gp3"}, []string{"a caveat"}
+	run.Volume.Device.Name = "vdb"
+	run.Volume.Device.Rotational = new(true)
+	run.Labels = map[string]string{"class": "gp3"}
+	run.Notes = []string{"a caveat"}
 	run.Incidents = []results.Incident{
 		{Kind: results.VolumeError, Step: "fsync", Round: 2, At: Started.Add(time.Second), Detail: "EIO"},
 	}
@@ -228,6 +236,7 @@ func Full(t testing.TB) *results.Run {
 // Bench returns a benchmark of the probe block-write with one cell for each of the settings. rates returns
 // the throughput of each round of a cell; 0 is a round in which no operation completed.
 func Bench(cells []results.Settings, rates func(results.Settings) []float64) *results.Bench {
+	const opsPerRound = 20
 	bench := &results.Bench{Recording: recording(), Workload: Workload()}
 	for i, settings := range cells {
 		cell := results.Cell{
@@ -235,15 +244,18 @@ func Bench(cells []results.Settings, rates func(results.Settings) []float64) *re
 		}
 		step := results.Step{Name: cell.Step, Metrics: []metrics.Metric{cell.Metric}, Seconds: 1}
 		for _, rate := range rates(settings) {
-			r := LatenciesOf(cell.Metric, Ops(20, ms))
-			r.Step, r.Elapsed = cell.Step, 20/rate
+			r := LatenciesOf(cell.Metric, Ops(opsPerRound, ms))
+			r.Step = cell.Step
+			r.Elapsed = opsPerRound / rate
 			if rate == 0 {
-				r.Measurements[0].Latency, r.Elapsed = &measure.Distribution{Unfinished: 20}, 4
+				r.Measurements[0].Latency = &measure.Distribution{Unfinished: opsPerRound}
+				r.Elapsed = 4
 			}
 			bench.Rounds = append(bench.Rounds, r)
 			step.Rounds++
 		}
-		bench.Cells, bench.Steps = append(bench.Cells, cell), append(bench.Steps, step)
+		bench.Cells = append(bench.Cells, cell)
+		bench.Steps = append(bench.Steps, step)
 	}
 	return bench
 }
