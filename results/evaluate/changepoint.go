@@ -13,13 +13,23 @@ import (
 	"storebench/results/measure"
 )
 
-// A volume with burst credits is fast until they run out. A run across that point measures a
-// mixture of two volumes, which may meet thresholds that the slow one does not.
+// A volume with burst credits is fast until they run out. A run across that point measures a mixture of a
+// fast and a slow volume, and the mixture may pass thresholds that the slow volume fails. The slowdown rule
+// therefore looks for a change point in the median latencies of the time slices:
+//
+//	latency
+//	   ^                      ______    ______    ______   After
+//	   |
+//	   |  ______    ______                                 Before
+//	   +-----------------+-+--+------------------------> time
+//	             lastFast  |  first slow slice
+//	                       At
+
 const (
-	// minSlowdown exceeds the noise of shared disks, and is below the ratio of burst to baseline
-	// performance of cloud volumes (5 and more).
+	// minSlowdown is the factor by which latency must rise. It exceeds the noise of shared disks, and is
+	// below the ratio of burst to baseline performance of cloud volumes (5 and more).
 	minSlowdown = 3.0
-	// minSlowSeconds is the least latency after the change. On a shared machine 50 µs become
+	// minSlowSeconds is the minimum latency after the change. On a shared machine 50 µs become
 	// 200 µs for reasons unrelated to the volume.
 	minSlowSeconds = 1e-3
 	// schedulerTickSeconds is how long a thread that wakes on a busy CPU may wait for it: one tick of a
@@ -28,25 +38,28 @@ const (
 	// minAgreement is the share of the slices on each side of the change that must be fast or
 	// slow, respectively. Noise and credits that refill between rounds account for the rest.
 	minAgreement = 0.7
-	// Each side needs this many slices: a slowdown of under a second is no exhausted credit.
-	minFastSlices, minSlowSlices = 3, 10
+	// minFastSlices and minSlowSlices are the numbers of slices required before and after the change. A
+	// slowdown of under a second does not show exhausted credits.
+	minFastSlices = 3
+	minSlowSlices = 10
 )
 
 // Slowdown is a lasting rise in the latency of a metric.
 type Slowdown struct {
-	At     float64        `json:"at_seconds"` // since the start of the run
-	Metric metrics.Metric `json:"metric"`     // whose latency rose most
-	Before float64        `json:"before_seconds"`
-	After  float64        `json:"after_seconds"` // median latency
-	// Traffic is the device's I/O until then, which estimates the size of a burst credit. It is nil if unknown.
+	At     float64        `json:"at_seconds"`     // since the start of the run
+	Metric metrics.Metric `json:"metric"`         // whose latency rose most
+	Before float64        `json:"before_seconds"` // the median latency before the change
+	After  float64        `json:"after_seconds"`  // the median latency after the change
+	// Traffic is the device's I/O until the change, which estimates the size of a burst credit. It is nil if
+	// unknown.
 	Traffic *results.Traffic `json:"traffic,omitempty"`
-	// Failures are the thresholds that the rounds after it fail.
+	// Failures are the thresholds that the rounds after the change fail.
 	Failures []Finding `json:"-"`
 
 	lastFast float64          // when the last fast slice ended
-	slow     measure.Readings // those with slices after the change
-	rounds   int              // of the metric
-	// contended reports that CPU contention can explain it.
+	slow     measure.Readings // the readings that have slices after the change
+	rounds   int              // the number of all readings, fast and slow
+	// contended reports that CPU contention can explain the slowdown.
 	contended bool
 }
 
@@ -57,70 +70,93 @@ func sustainedSlowdown(run *results.Run) []Finding {
 	if !ok {
 		return nil
 	}
-	after := causeCase(run, s.slow)
-	after.CPURuledOut = !s.contended
-	f := Finding{Rule: RuleSlowdown, Outcome: Warned, Value: &s.After, Slowdown: &s, Cause: new(cause.Find(after))}
+	slowCase := causeCase(run, s.slow)
+	slowCase.CPURuledOut = !s.contended
+	f := Finding{Rule: RuleSlowdown, Outcome: Warned, Value: &s.After, Slowdown: &s, Cause: new(cause.Find(slowCase))}
 	if s.contended {
-		f.Outcome, f.Reason = Undecided, CPUContention
+		f.Outcome = Undecided
+		f.Reason = CPUContention
 		f.Cause.Name = cause.CPU
 	}
 
-	later := *run
-	later.Rounds = run.Rounds.Between(run.Started.Add(units.FromSeconds(s.At)), run.Started.Add(math.MaxInt64))
-	afterwards := Verdict{Findings: applyThresholds(&later)}
-	for _, undecided := range afterwards.With(Inconclusive) {
-		if undecided.LimitedByCPUs() && undecided.Reason != TooFewSamples {
-			f.Outcome, f.Reason = Inconclusive, CPUContention
-			f.Cause = undecided.Cause
+	// The thresholds on the slow rounds alone can make the outcome worse. The last such finding gives the
+	// cause.
+	afterChange := thresholdsAfter(run, s.At)
+	for _, inconclusive := range afterChange.With(Inconclusive) {
+		if inconclusive.LimitedByCPUs() && inconclusive.Reason != TooFewSamples {
+			f.Outcome = Inconclusive
+			f.Reason = CPUContention
+			f.Cause = inconclusive.Cause
 		}
 	}
-	s.Failures = afterwards.With(Failed)
+	s.Failures = afterChange.With(Failed)
 	for _, failure := range s.Failures {
-		f.Outcome, f.Reason = Failed, ""
+		f.Outcome = Failed
+		f.Reason = ""
 		f.Cause = failure.Cause
 	}
 	return []Finding{f}
 }
 
-// findSlowdown returns the largest slowdown of a run.
+// thresholdsAfter evaluates the thresholds on the rounds that started at or after a time, in seconds since
+// the start of the run. Only the findings of the verdict are set.
+func thresholdsAfter(run *results.Run, seconds float64) Verdict {
+	from := run.Started.Add(units.FromSeconds(seconds))
+	endOfTime := run.Started.Add(math.MaxInt64)
+	later := *run
+	later.Rounds = run.Rounds.Between(from, endOfTime)
+	return Verdict{Findings: applyThresholds(&later)}
+}
+
+// findSlowdown returns the largest significant slowdown of a run, and false if there is none.
 func findSlowdown(run *results.Run) (Slowdown, bool) {
-	var lasting []Slowdown
+	slowdowns := significantSlowdowns(detectSlowdowns(run))
+	if len(slowdowns) == 0 {
+		return Slowdown{}, false
+	}
+	largest := slices.MaxFunc(slowdowns, func(a, b Slowdown) int {
+		return cmp.Compare(a.After/a.Before, b.After/b.Before)
+	})
+	// The change lies between the last fast slice and the first slow one. Steps take turns, so the first slow
+	// slice may belong to another step.
+	firstSlow := largest.At
+	for _, s := range slowdowns {
+		if s.At >= largest.lastFast {
+			firstSlow = min(firstSlow, s.At)
+		}
+	}
+	largest.At = (largest.lastFast + firstSlow) / 2
+	largest.Traffic = trafficAt(run, largest.At)
+	return largest, true
+}
+
+// detectSlowdowns returns the slowdown of each metric and subject that has one.
+func detectSlowdowns(run *results.Run) (slowdowns []Slowdown) {
 	for _, metric := range run.Rounds.Metrics() {
 		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
-		if metric == metrics.ClientDelay || !metric.Is(metrics.Isolated) && !run.Profile.Soak {
+		comparableOverTime := metric.Is(metrics.Isolated) || run.Profile.Soak
+		if !comparableOverTime || metric == metrics.ClientDelay {
 			continue
 		}
 		readings := run.Rounds.Readings(metric)
 		for _, subject := range readings.Subjects() {
 			if s, ok := detectSlowdown(readings.Of(subject), run.Started); ok {
-				lasting = append(lasting, s)
+				slowdowns = append(slowdowns, s)
 			}
 		}
 	}
-	if lasting = significantSlowdowns(lasting); len(lasting) == 0 {
-		return Slowdown{}, false
-	}
-	largest := slices.MaxFunc(lasting, func(a, b Slowdown) int {
-		return cmp.Compare(a.After/a.Before, b.After/b.Before)
-	})
-	for _, s := range lasting { // steps take turns, so another one may have seen it first
-		if s.At >= largest.lastFast {
-			largest.At = min(largest.At, s.At)
-		}
-	}
-	largest.At = (largest.lastFast + largest.At) / 2
-	largest.Traffic = trafficAt(run, largest.At)
-	return largest, true
+	return slowdowns
 }
 
-// significantSlowdowns drops the slowdowns that may be a bad period at the end of the run. Of n rounds,
-// √n and at least 2 must be slow, which approximates the 1% level of Pettitt's test. One fewer
+// significantSlowdowns drops the slowdowns that may be only a bad period at the end of the run. Of n rounds,
+// √n and at least 2 must be slow, which approximates the 1% level of Pettitt's test. One round fewer
 // suffices if a second step slowed down too.
-func significantSlowdowns(all []Slowdown) []Slowdown {
-	confirmed := slices.ContainsFunc(all, func(s Slowdown) bool { return s.slow[0].Step != all[0].slow[0].Step })
-	return slices.DeleteFunc(all, func(s Slowdown) bool {
+func significantSlowdowns(slowdowns []Slowdown) []Slowdown {
+	step := func(s Slowdown) string { return s.slow[0].Step }
+	inSeveralSteps := slices.ContainsFunc(slowdowns, func(s Slowdown) bool { return step(s) != step(slowdowns[0]) })
+	return slices.DeleteFunc(slowdowns, func(s Slowdown) bool {
 		needed := max(2, int(math.Sqrt(float64(s.rounds))))
-		if confirmed {
+		if inSeveralSteps {
 			needed--
 		}
 		return len(s.slow) < needed
@@ -131,122 +167,190 @@ func significantSlowdowns(all []Slowdown) []Slowdown {
 type sliceLatency struct {
 	start, end float64 // seconds
 	latency    float64 // median
-	round      int
+	round      int     // the index of its reading
 }
 
-// detectSlowdown looks for a change point in the slices of one metric. Times count from origin.
-func detectSlowdown(readings measure.Readings, origin time.Time) (s Slowdown, ok bool) {
+// detectSlowdown looks for a change point in the time slices of one metric and subject. Times count from
+// origin, and the At of the result is the start of the first slow slice.
+func detectSlowdown(readings measure.Readings, origin time.Time) (Slowdown, bool) {
 	samples := sliceLatencies(readings, origin)
 	latencies := make([]float64, len(samples))
-	for i, x := range samples {
-		latencies[i] = x.latency
+	for i, sample := range samples {
+		latencies[i] = sample.latency
 	}
-	at, ok := splitPoint(latencies)
+	split, ok := splitPoint(latencies)
 	if !ok {
-		return s, false
+		return Slowdown{}, false
 	}
-	s = Slowdown{
-		At: samples[at].start, Metric: readings[0].Metric, lastFast: samples[at-1].end, rounds: len(readings),
-		Before: measure.Median(latencies[:at]), After: measure.Median(latencies[at:]),
+
+	isSlow := make([]bool, len(readings))
+	for _, sample := range samples[split:] {
+		isSlow[sample.round] = true
 	}
-	var fast measure.Readings
+	var fast, slow measure.Readings
 	for i, r := range readings {
-		if slices.ContainsFunc(samples[at:], func(x sliceLatency) bool { return x.round == i }) {
-			s.slow = append(s.slow, r)
+		if isSlow[i] {
+			slow = append(slow, r)
 		} else {
 			fast = append(fast, r)
 		}
 	}
-	s.contended = contentionExplains(s, fast.Rounds().CPULost(), s.slow.Rounds().CPULost())
+
+	s := Slowdown{
+		At:       samples[split].start,
+		Metric:   readings[0].Metric,
+		Before:   measure.Median(latencies[:split]),
+		After:    measure.Median(latencies[split:]),
+		lastFast: samples[split-1].end,
+		slow:     slow,
+		rounds:   len(readings),
+	}
+	s.contended = contentionExplains(s, fast.Rounds().CPULost(), slow.Rounds().CPULost())
 	return s, true
 }
 
 // contentionExplains reports whether CPU contention can explain a slowdown, given the shares of lost CPU time
-// before and after it. Even constant contention explains a small one, since the scheduler may run a waking
-// thread at once for a while, and then only at the next tick.
+// before and after the change.
 func contentionExplains(s Slowdown, lostBefore, lostAfter float64) bool {
 	if lostAfter < measure.CPUContentionHigh {
 		return false
 	}
-	doubled := lostAfter >= 2*lostBefore
-	remainderShrankAsMuch := 1-lostBefore >= s.After/s.Before*(1-lostAfter)
+	contentionDoubled := lostAfter >= 2*lostBefore
+
+	factor := s.After / s.Before
+	availableBefore, availableAfter := 1-lostBefore, 1-lostAfter
+	cpuTimeFellAsMuch := availableBefore >= factor*availableAfter
+
+	// Even constant contention explains a small slowdown: the scheduler may run a waking thread at once for a
+	// while, and later only at the next tick.
 	withinOneTick := s.After-s.Before <= schedulerTickSeconds
-	return doubled || remainderShrankAsMuch || withinOneTick
+	return contentionDoubled || cpuTimeFellAsMuch || withinOneTick
 }
 
-// sliceLatencies returns the slices of rounds in order of time. It skips the last partial slice of
+// sliceLatencies returns the time slices of the readings in order of time. It skips the last partial slice of
 // each round, which holds mostly slow operations.
-func sliceLatencies(rounds measure.Readings, origin time.Time) (all []sliceLatency) {
-	for i, r := range rounds {
+func sliceLatencies(readings measure.Readings, origin time.Time) (samples []sliceLatency) {
+	for i, r := range readings {
 		if r.Latency == nil {
 			continue
 		}
+		roundStart := r.Start.Sub(origin).Seconds()
 		for _, s := range r.Latency.Slices() {
-			if start := r.Start.Sub(origin).Seconds() + s.Start; s.Start+s.Width <= r.Elapsed {
-				all = append(all, sliceLatency{start, start + s.Width, s.Median, i})
+			if s.Start+s.Width > r.Elapsed {
+				continue
 			}
+			start := roundStart + s.Start
+			samples = append(samples, sliceLatency{start: start, end: start + s.Width, latency: s.Median, round: i})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b sliceLatency) int { return cmp.Compare(a.start, b.start) })
-	return all
+	slices.SortStableFunc(samples, func(a, b sliceLatency) int { return cmp.Compare(a.start, b.start) })
+	return samples
 }
 
-// splitPoint returns the index from which latencies are consistently and substantially higher.
-func splitPoint(latencies []float64) (at int, ok bool) {
+// splitPoint returns the index from which latencies are consistently and substantially higher. ok is false if
+// there is no such index.
+func splitPoint(latencies []float64) (split int, ok bool) {
 	rough := pettitt(latencies)
 	if rough == 0 {
 		return 0, false
 	}
-	// Ranks locate the change only roughly. Refine it to the split that misclassifies the fewest
-	// slices. The cut-off is capped because a queue makes the later latencies arbitrarily large.
-	before, after := measure.Median(latencies[:rough]), measure.Median(latencies[rough:])
-	cutoff := min(10*before, math.Sqrt(before*after))
-	slow, slowBefore, best := 0, 0, 0
-	for i, x := range latencies {
-		if x > cutoff {
-			slow++
-		} else if lead := i + 1 - 2*slow; lead > best { // fast minus slow slices so far
-			best, at, slowBefore = lead, i+1, slow
-		}
-	}
-	later := len(latencies) - at
-	if at < minFastSlices || later < minSlowSlices {
+	// Ranks locate the change only roughly, so refine it with a cutoff between fast and slow.
+	cutoff := slowCutoff(latencies[:rough], latencies[rough:])
+	split = bestSplit(latencies, cutoff)
+	before, after := latencies[:split], latencies[split:]
+	if len(before) < minFastSlices || len(after) < minSlowSlices {
 		return 0, false
 	}
-	before, after = measure.Median(latencies[:at]), measure.Median(latencies[at:])
-	fastBefore := float64(at-slowBefore) >= minAgreement*float64(at)
-	slowAfter := float64(slow-slowBefore) >= minAgreement*float64(later)
-	return at, fastBefore && slowAfter && before > 0 && after >= max(minSlowSeconds, minSlowdown*before)
+	return split, isConsistent(before, after, cutoff) && isSubstantial(before, after)
 }
 
-// pettitt returns the index before which values rise most clearly, or 0 if they never do
-// (Pettitt, Applied Statistics 28, 1979). It uses ranks, so no single stall can move it.
-func pettitt(values []float64) (at int) {
-	sorted := slices.Sorted(slices.Values(values))
-	sum, best := 0, 0
-	for i, x := range values {
-		smaller, _ := slices.BinarySearch(sorted, x)
-		notLarger, _ := slices.BinarySearch(sorted, math.Nextafter(x, math.Inf(1)))
-		if sum += len(sorted) - notLarger - smaller; sum > best {
-			best, at = sum, i+1
+// slowCutoff returns the latency above which a slice counts as slow: the geometric mean of the medians before
+// and after a change.
+func slowCutoff(before, after []float64) float64 {
+	// A queue makes the later latencies arbitrarily large, so the cutoff is capped at this multiple of the
+	// earlier median.
+	const maxFactor = 10
+	fast, slow := measure.Median(before), measure.Median(after)
+	return min(maxFactor*fast, math.Sqrt(fast*slow))
+}
+
+// bestSplit returns the index that misclassifies the fewest latencies, if those before it are taken to be
+// fast and the rest slow. That is where the fast latencies have their largest lead over the slow ones.
+func bestSplit(latencies []float64, cutoff float64) (split int) {
+	var lead, maxLead int
+	for i, latency := range latencies {
+		if latency > cutoff {
+			lead--
+		} else {
+			lead++
+		}
+		if lead > maxLead {
+			maxLead = lead
+			split = i + 1
 		}
 	}
-	return at
+	return split
 }
 
-// trafficAt interpolates the device's cumulative I/O at a second of the run. It returns nil if
-// that is unknown.
+// isConsistent reports whether most latencies before a change are fast, and most latencies after it are slow.
+func isConsistent(before, after []float64, cutoff float64) bool {
+	fastBefore := len(before) - countAbove(before, cutoff)
+	slowAfter := countAbove(after, cutoff)
+	mostlyFast := float64(fastBefore) >= minAgreement*float64(len(before))
+	mostlySlow := float64(slowAfter) >= minAgreement*float64(len(after))
+	return mostlyFast && mostlySlow
+}
+
+// isSubstantial reports whether the median latency rose by a factor of minSlowdown, and to minSlowSeconds.
+func isSubstantial(before, after []float64) bool {
+	fast, slow := measure.Median(before), measure.Median(after)
+	return fast > 0 && slow >= max(minSlowSeconds, minSlowdown*fast)
+}
+
+func countAbove(values []float64, cutoff float64) (count int) {
+	for _, value := range values {
+		if value > cutoff {
+			count++
+		}
+	}
+	return count
+}
+
+// pettitt returns the index at which values rise most clearly, or 0 if they never rise (Pettitt, Applied
+// Statistics 28, 1979). It uses ranks, so no single stall can move the result.
+func pettitt(values []float64) (split int) {
+	sorted := slices.Sorted(slices.Values(values))
+	// Of the pairs with one value up to index i and one after it, statistic counts the rising pairs minus the
+	// falling pairs.
+	var statistic, maxStatistic int
+	for i, value := range values {
+		smaller, _ := slices.BinarySearch(sorted, value)
+		notLarger, _ := slices.BinarySearch(sorted, math.Nextafter(value, math.Inf(1)))
+		larger := len(sorted) - notLarger
+		statistic += larger - smaller
+		if statistic > maxStatistic {
+			maxStatistic = statistic
+			split = i + 1
+		}
+	}
+	return split
+}
+
+// trafficAt interpolates the device's cumulative I/O at a time, in seconds since the start of the run. It
+// returns nil if the run has no sample at or after that time.
 func trafficAt(run *results.Run, at float64) *results.Traffic {
-	var last results.Traffic
-	for _, t := range run.Traffic {
-		if t.At < at {
-			last = t
+	var previous results.Traffic
+	for _, next := range run.Traffic {
+		if next.At < at {
+			previous = next
 			continue
 		}
-		share := (at - last.At) / (t.At - last.At)
-		interpolate := func(a, b uint64) uint64 { return a + uint64(share*float64(b-a)) }
+		share := (at - previous.At) / (next.At - previous.At)
+		interpolate := func(from, to uint64) uint64 { return from + uint64(share*float64(to-from)) }
 		return &results.Traffic{
-			At: at, Operations: interpolate(last.Operations, t.Operations), Bytes: interpolate(last.Bytes, t.Bytes),
+			At:         at,
+			Operations: interpolate(previous.Operations, next.Operations),
+			Bytes:      interpolate(previous.Bytes, next.Bytes),
 		}
 	}
 	return nil
