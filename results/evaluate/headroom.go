@@ -15,8 +15,8 @@ import (
 // FreeSpace is the Headroom.Resource of the volume's size. Every other resource is a metric.
 const FreeSpace metrics.Metric = "space"
 
-// resources are the metrics whose thresholds a growing workload comes closer to.
-var resources = []metrics.Metric{
+// resourceMetrics are the metrics that approach their thresholds as the workload grows.
+var resourceMetrics = []metrics.Metric{
 	metrics.IOPSShare, metrics.ThroughputShare, metrics.StreamUtilization, metrics.PublishRate, metrics.BlockWrite,
 	metrics.Election, metrics.WriteFullStateSync, metrics.Startup, metrics.CrashRecovery,
 	metrics.TotalThroughputShare, metrics.WarmupWait,
@@ -25,11 +25,11 @@ var resources = []metrics.Metric{
 // Headroom is the factor by which a whole workload can grow before one resource misses a threshold. It is an
 // estimate for the volume alone: the CPUs, memory or network of a server may run out first.
 type Headroom struct {
-	// Ratio is Measured / Required, or the inverse for a time or a share. For random reads, it also allows for
-	// the smaller part of a larger store that is cached. Below 1 the verdict is WARN or FAIL.
+	// Ratio is Measured / Required, or the inverse for a time or a share. For random reads, it also allows
+	// for the smaller part of a larger store that is cached. Below 1 the verdict is WARN or FAIL.
 	Ratio    float64        `json:"ratio"`
 	Resource metrics.Metric `json:"resource"`
-	Subject  string         `json:"subject,omitempty"` // the stream group with the least, if that differs
+	Subject  string         `json:"subject,omitempty"` // the stream group with the least headroom, if groups differ
 	// Required is the value that the volume needs to pass: a minimum, or for a time or a share a maximum.
 	Required float64    `json:"required"`
 	Measured float64    `json:"measured"`
@@ -40,68 +40,101 @@ type Headroom struct {
 	// Limit is the factor at which the verdict becomes FAIL; 0 if the resource can only warn.
 	Limit  float64        `json:"limit_ratio,omitempty"`
 	Status results.Status `json:"status"` // of the resource's thresholds
-	// Saturation reports that Ratio is where the resource is used up, rather than where a threshold is missed. It is
-	// then 1 for a workload that is already there.
+	// Saturation reports that Ratio is the growth at which the resource is used up, rather than the growth at
+	// which a threshold is missed. Ratio is then 1 for a workload that already uses up the resource.
 	Saturation bool `json:"saturation,omitempty"`
 }
 
 // IsTime reports whether the resource is a time, of which less is better.
 func (h Headroom) IsTime() bool { return h.Unit == units.Seconds }
 
-// ByRatio orders resources with the scarcest first.
-func ByRatio(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) }
+// resourceHeadrooms returns the headroom of each resource that the run measured, the scarcest first.
+func resourceHeadrooms(run *results.Run, findings []Finding) []Headroom {
+	var resources []Headroom
+	for _, metric := range resourceMetrics {
+		if metric == metrics.BlockWrite && missedBacklog(findings) {
+			continue // the latency is then time in a queue, which grows for as long as the run lasts
+		}
+		if h, ok := metricHeadroom(run, metric, findings); ok {
+			resources = append(resources, h)
+		}
+	}
+	if run.Workload.WaitsForFsync() && !hasResource(resources, metrics.IOPSShare) {
+		if h, ok := iopsSaturation(run); ok {
+			resources = append(resources, h)
+		}
+	}
+	if h, ok := spaceHeadroom(run); ok {
+		resources = append(resources, h)
+	}
+	slices.SortStableFunc(resources, func(a, b Headroom) int { return cmp.Compare(a.Ratio, b.Ratio) })
+	return resources
+}
 
-// headrooms returns Verdict.Resources and Verdict.Headroom.
-func headrooms(run *results.Run, findings []Finding) (all []Headroom, scarcest *Headroom) {
-	measured := map[metrics.Metric]bool{}
-	missedBacklog := slices.ContainsFunc(findings, func(f Finding) bool {
-		return f.Metric() == metrics.Backlog && f.Outcome != Passed && f.Value != nil
-	})
-	for _, resource := range resources {
-		if resource == metrics.BlockWrite && missedBacklog {
-			continue // it is the time in a queue, which grows for as long as the run lasts
-		}
-		if h := headroom(run, resource, findings); measure.Finite(h.Ratio) != nil {
-			all, measured[resource] = append(all, h), true
-		}
+// overallHeadroom returns the scarcest of the resources, which are sorted, as the headroom of the whole run.
+// It returns nil if that number would mislead:
+//
+//   - A shortage (a ratio below 1) does not show which load would pass if anything but a shortage makes the
+//     run fail or inconclusive.
+//   - Spare capacity also requires that the main resources were measured, and that the volume sustained the
+//     workload at its present size.
+func overallHeadroom(run *results.Run, resources []Headroom, findings []Finding) *Headroom {
+	if len(resources) == 0 || !explainsRejection(resources, findings) {
+		return nil
 	}
-	if !measured[metrics.IOPSShare] && run.Workload.WaitsForFsync() {
-		all = append(all, iopsSaturation(run)...)
+	scarcest := &resources[0]
+	isShort := scarcest.Ratio < 1
+	hasSpare := hasMainResources(run, resources) && sustainedWorkload(run, findings)
+	if isShort || hasSpare {
+		return scarcest
 	}
-	if required, available := Space(run); required > 0 && run.Volume.SizeBytes > 0 {
-		h := Headroom{
-			Resource: FreeSpace, Required: required, Measured: available, Unit: units.Bytes, Status: results.Pass,
-		}
-		if h.Ratio, h.Limit = available/required, available/required; h.Ratio < 1 {
-			h.Status = results.Fail
-		}
-		all = append(all, h)
-	}
-	slices.SortStableFunc(all, ByRatio)
+	return nil
+}
 
-	// With sync always, real servers decide the rate instead of IOPS, because they share more fsyncs as
-	// the volume gets busier.
+// hasMainResources reports whether resources include both the rate of operations and the throughput.
+func hasMainResources(run *results.Run, resources []Headroom) bool {
+	// With sync always, the publish rate of real servers replaces the IOPS, because the servers share more
+	// fsyncs as the volume gets busier.
 	operations := metrics.IOPSShare
 	if run.Workload.WaitsForFsync() {
 		operations = metrics.PublishRate
 	}
-	// Spare capacity means nothing if the workload cannot even keep its size.
-	missed := missedBacklog || slices.ContainsFunc(findings, func(f Finding) bool {
-		missedUnderLoad := f.IsProblem() && f.Value != nil && run.StepOf(f.Metric()).UnderLoad()
-		unknownCapacity := f.Rule == RuleFullLoad || f.Rule == RuleSlowdown
-		return unknownCapacity || f.Threshold != nil && (f.Outcome == Failed || missedUnderLoad)
-	})
-	hasSpare := measured[operations] && measured[metrics.ThroughputShare] && !missed
-	isShort := len(all) > 0 && all[0].Ratio < 1
-	if (hasSpare || isShort) && explainsRejection(all, findings) {
-		scarcest = &all[0]
-	}
-	return all, scarcest
+	return hasResource(resources, operations) && hasResource(resources, metrics.ThroughputShare)
 }
 
-// explainsRejection reports whether each finding that rules out exit code 0 is the shortage of a resource. Otherwise, the
-// resources do not show which load would pass: slow fsyncs fail any load, and a backlog hides the real demand.
-func explainsRejection(all []Headroom, findings []Finding) bool {
+func hasResource(resources []Headroom, metric metrics.Metric) bool {
+	return slices.ContainsFunc(resources, func(h Headroom) bool { return h.Resource == metric })
+}
+
+// sustainedWorkload reports whether the findings leave no doubt that the volume sustains the whole workload.
+func sustainedWorkload(run *results.Run, findings []Finding) bool {
+	for _, f := range findings {
+		unknownCapacity := f.Rule == RuleFullLoad || f.Rule == RuleSlowdown
+		if unknownCapacity {
+			return false
+		}
+		if f.Threshold == nil {
+			continue
+		}
+		missedUnderLoad := f.IsProblem() && f.Value != nil && run.StepOf(f.Metric()).UnderLoad()
+		if f.Outcome == Failed || missedUnderLoad {
+			return false
+		}
+	}
+	return !missedBacklog(findings)
+}
+
+// missedBacklog reports whether a backlog was measured and did not pass a threshold.
+func missedBacklog(findings []Finding) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool {
+		return f.Metric() == metrics.Backlog && f.Outcome != Passed && f.Value != nil
+	})
+}
+
+// explainsRejection reports whether each failed or inconclusive finding is the shortage of a resource.
+// Otherwise, the resources do not show which load would pass: slow fsyncs fail any load, and a backlog hides
+// the real demand.
+func explainsRejection(resources []Headroom, findings []Finding) bool {
 	for _, f := range findings {
 		if f.Outcome != Failed && f.Outcome != Inconclusive {
 			continue
@@ -111,66 +144,104 @@ func explainsRejection(all []Headroom, findings []Finding) bool {
 			resource = FreeSpace
 		}
 		isShortage := func(h Headroom) bool { return h.Resource == resource && h.Status >= f.Outcome.Status() }
-		if !slices.ContainsFunc(all, isShortage) {
+		if !slices.ContainsFunc(resources, isShortage) {
 			return false
 		}
 	}
 	return true
 }
 
-// headroom returns the headroom of one resource by its strictest threshold. The ratio is infinite if
-// no finding measured it.
-func headroom(run *results.Run, resource metrics.Metric, findings []Finding) Headroom {
+// metricHeadroom returns the headroom of one resource by its strictest threshold. ok is false if no finding
+// gives a finite ratio.
+func metricHeadroom(run *results.Run, resource metrics.Metric, findings []Finding) (_ Headroom, ok bool) {
 	h := Headroom{Resource: resource, Ratio: math.Inf(1), Status: results.Pass}
 	for _, f := range findings {
-		if f.Metric() != resource || f.Value == nil || f.Threshold.Stat.Name == profiles.StatRate {
+		if f.Metric() != resource || !limitsGrowth(f) {
 			continue
 		}
 		t := f.Threshold
-		if f.LimitedByCPUs() && t.BaseUnit() == units.Seconds {
-			continue // that time is not the volume's
-		}
-		// One cold block or one stall can set the slowest write at any load. So it limits only the growth until a
-		// failure, and a miss does not show which smaller load would pass.
-		slowestWrite := resource == metrics.BlockWrite && t.Stat.Name == profiles.StatMax
-		if slowestWrite && (t.Level == profiles.LevelWarn || f.IsProblem()) {
-			continue
-		}
 		value := *f.Value * growthToFullLoad(run, f)
-		ratio := t.Value / value
-		switch {
-		case resource == metrics.TotalThroughputShare, resource == metrics.WarmupWait:
-			ratio = RandomReadsOf(run).growthUntil(t)
-		case t.Op.HigherIsBetter():
-			ratio = value / t.Value
-		}
+		ratio := growthUntilMiss(run, t, value)
 		if ratio < h.Ratio {
-			h.Ratio, h.Required, h.Measured = ratio, t.Value, value
-			h.Subject, h.AtLeast, h.Unit = f.Subject, f.AtLeast, t.BaseUnit()
+			h.Ratio = ratio
+			h.Subject = f.Subject
+			h.Required = t.Value
+			h.Measured = value
+			h.Unit = t.BaseUnit()
+			h.AtLeast = f.AtLeast
 		}
-		if t.Level == profiles.LevelFail && measure.Finite(ratio) != nil {
-			h.Limit = min(ratio, cmp.Or(h.Limit, ratio))
+		canFail := t.Level == profiles.LevelFail && measure.Finite(ratio) != nil
+		lowestSoFar := h.Limit == 0 || ratio < h.Limit
+		if canFail && lowestSoFar {
+			h.Limit = ratio
 		}
 		h.Status = max(h.Status, f.Outcome.Status())
 	}
-	return h
+	return h, measure.Finite(h.Ratio) != nil
 }
 
-// iopsSaturation returns the growth at which a workload with sync always uses all IOPS, if those were measured. No
-// threshold applies there, because messages then share more fsyncs. But latency rises faster than the load from then
-// on, so the other resources cannot be extrapolated further.
-func iopsSaturation(run *results.Run) []Headroom {
+// limitsGrowth reports whether the finding of a threshold shows how far the workload can grow on the volume.
+func limitsGrowth(f Finding) bool {
+	t := f.Threshold
+	switch {
+	case f.Value == nil, t.Stat.Name == profiles.StatRate:
+		return false
+	case f.LimitedByCPUs() && t.BaseUnit() == units.Seconds:
+		return false // the CPUs caused this time, not the volume
+	case f.Metric() == metrics.BlockWrite && t.Stat.Name == profiles.StatMax:
+		// One cold block or one stall can set the max latency at any load. The max latency therefore limits
+		// only the growth until a failure, and a miss does not show which smaller load would pass.
+		return t.Level != profiles.LevelWarn && !f.IsProblem()
+	}
+	return true
+}
+
+// growthUntilMiss returns the multiple of the workload at which a measured value would miss t.
+func growthUntilMiss(run *results.Run, t *profiles.Threshold, value float64) float64 {
+	switch {
+	case t.Metric == metrics.TotalThroughputShare, t.Metric == metrics.WarmupWait:
+		return RandomReadsOf(run).growthUntil(t)
+	case t.Op.HigherIsBetter():
+		return value / t.Value
+	}
+	return t.Value / value
+}
+
+// spaceHeadroom returns the headroom of the free space. ok is false if the size of the store or of the volume
+// is unknown.
+func spaceHeadroom(run *results.Run) (_ Headroom, ok bool) {
+	required, available := Space(run)
+	known := required > 0 && run.Volume.SizeBytes > 0
+	if !known {
+		return Headroom{}, false
+	}
+	ratio := available / required
+	status := results.Pass
+	if ratio < 1 {
+		status = results.Fail
+	}
+	return Headroom{
+		Resource: FreeSpace, Ratio: ratio, Limit: ratio, Status: status,
+		Required: required, Measured: available, Unit: units.Bytes,
+	}, true
+}
+
+// iopsSaturation returns the growth at which a workload with sync always uses all IOPS. No threshold applies
+// at that point, because messages then share more fsyncs. But beyond it latency rises faster than the load,
+// so the other resources cannot be extrapolated further. ok is false if the demand or the IOPS were not
+// measured.
+func iopsSaturation(run *results.Run) (_ Headroom, ok bool) {
 	demand := DemandOf(&run.Recording)
 	if demand == nil {
-		return nil
+		return Headroom{}, false
 	}
 	uses := Uses(run, *demand, metrics.IOPSShare)
 	if uses == nil || uses[0].Capacity.Value <= 0 {
-		return nil
+		return Headroom{}, false
 	}
 	share := TotalShare(uses)
-	return []Headroom{{
+	return Headroom{
 		Resource: metrics.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: units.Ratio,
 		AtLeast: uses[0].Capacity.AtLeast, Status: results.Pass, Saturation: true,
-	}}
+	}, true
 }
