@@ -20,7 +20,7 @@ type Finding struct {
 	Outcome Outcome `json:"outcome"`
 	Reason  Reason  `json:"reason,omitempty"`
 
-	// Threshold is set for RuleThreshold. Its bound is absolute.
+	// Threshold is set for RuleThreshold. Its value is absolute, never relative to the workload's rate.
 	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	// Subject is the stream group or the server that the finding is about; see measure.Measurement.
 	Subject string `json:"subject,omitempty"`
@@ -38,7 +38,7 @@ type Finding struct {
 	Stalls   *Stalls           `json:"stalls,omitempty"`   // of RuleStalls
 	// Uses are the terms of a share.
 	Uses []Use `json:"uses,omitempty"`
-	// Readings are all those that a threshold was evaluated on, and Missed those behind a miss.
+	// Readings are the readings that a threshold was evaluated on, and Missed are the readings behind a miss.
 	Readings, Missed measure.Readings `json:"-"`
 }
 
@@ -92,14 +92,14 @@ func (o Outcome) Status() results.Status {
 	return results.Inconclusive
 }
 
-// Reason says why a finding has its outcome, where the comparison of its value does not.
+// Reason explains the outcome of a finding if the comparison of its value alone does not.
 type Reason string
 
 // The reasons of a threshold.
 const (
-	RateDropped      Reason = "rate-dropped"      // the last rounds count, since they were far below the median, Bound
+	RateDropped      Reason = "rate-dropped"      // the last rounds count: they were far below the median, Bound
 	TooFewSamples    Reason = "too-few-samples"   // for a percentile
-	Unfinished       Reason = "unfinished"        // operations timed out before they reached the bound
+	Unfinished       Reason = "unfinished"        // operations timed out before they reached the threshold
 	CPUContention    Reason = "cpu-contention"    // a miss that the CPUs explain; see Finding.LimitedByCPUs
 	GeneratorLimited Reason = "generator-limited" // the load generator did not reach the required rate
 	WarmCache        Reason = "warm-cache"        // reads that had to be cold may have been cached
@@ -165,16 +165,18 @@ func (f Finding) AboutColdStart() bool {
 	return slices.Contains([]metrics.Metric{metrics.Startup, metrics.CrashRecovery, metrics.WarmupWait}, f.Metric())
 }
 
-// LimitedByCPUs reports whether the CPUs of the test machine rather than the volume explain a miss. A start-up that
-// needs that much CPU time is a result in itself.
+// LimitedByCPUs reports whether the CPUs of the test machine rather than the volume explain a miss.
 func (f Finding) LimitedByCPUs() bool {
 	if f.Cause == nil {
 		return false
 	}
-	return f.Cause.Name == cause.CPU || f.Cause.Name == cause.CPUSpeed && !f.AboutColdStart()
+	if f.Cause.Name == cause.CPUSpeed {
+		return !f.AboutColdStart() // a CPU-bound start-up is a result in itself
+	}
+	return f.Cause.Name == cause.CPU
 }
 
-// AboutClients reports whether f is about how long the publishes or gets of the workload step waited.
+// AboutClients reports whether f concerns the latency of the publishes or gets in the workload step.
 func (f Finding) AboutClients() bool {
 	return slices.Contains([]metrics.Metric{metrics.Backlog, metrics.BlockWrite, metrics.Get}, f.Metric())
 }
@@ -184,49 +186,71 @@ func (f Finding) IsIncident(kinds ...results.IncidentKind) bool {
 	return f.Incident != nil && slices.Contains(kinds, f.Incident.Kind)
 }
 
-// Margin returns the factor between the value and the threshold, which is missed below 1. ok is false if
-// that is unknown.
+// Margin returns the factor by which the value could get worse before it misses the threshold. A margin below
+// 1 is a miss. If the margin is unknown, factor is infinite and ok is false.
 func (f Finding) Margin() (factor float64, ok bool) {
 	t := f.Threshold
+	if t == nil || f.Value == nil {
+		return math.Inf(1), false
+	}
+	value := *f.Value
+	isLowerBound := f.AtLeast && !f.Metric().Is(metrics.Share)
 	switch {
-	case t == nil || f.Value == nil || *f.Value <= 0 || t.Value <= 0:
+	case value <= 0 || t.Value <= 0:
 		return math.Inf(1), false
 	case t.Op.HigherIsBetter():
-		return *f.Value / t.Value, true
-	case f.AtLeast && *f.Value <= t.Value && !f.Metric().Is(metrics.Share):
+		return value / t.Value, true
+	case isLowerBound && value <= t.Value: // the true value may be on either side of the threshold
 		return math.Inf(1), false
 	}
-	return t.Value / *f.Value, true
+	return t.Value / value, true
 }
 
-// BySeverity orders findings with the most important first: by status, then by rank, then by margin. A
-// durability warning precedes everything inconclusive, since no repeated run can remove it.
+// BySeverity orders findings with the most important first: by status, then by rank, then by margin.
 func BySeverity(a, b Finding) int {
-	status := func(f Finding) results.Status {
-		if f.AboutDurability() {
-			return max(f.Outcome.Status(), results.Inconclusive)
-		}
-		return f.Outcome.Status()
-	}
 	marginA, _ := a.Margin()
 	marginB, _ := b.Margin()
-	return cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(a.rank(), b.rank()),
-		cmp.Compare(b.Outcome.Status(), a.Outcome.Status()), cmp.Compare(marginA, marginB))
+	return cmp.Or(
+		cmp.Compare(b.sortingStatus(), a.sortingStatus()),
+		cmp.Compare(a.rank(), b.rank()),
+		cmp.Compare(b.Outcome.Status(), a.Outcome.Status()), // only differs between findings about durability
+		cmp.Compare(marginA, marginB),
+	)
 }
 
-// rank orders findings of the same status by how much they explain. A hang explains every slow operation,
-// and a shortage of capacity explains a backlog and high latencies.
+// sortingStatus returns the status by which BySeverity sorts f. A durability warning counts as inconclusive,
+// and by its rank precedes every other inconclusive finding, because no repeated run can remove the warning.
+func (f Finding) sortingStatus() results.Status {
+	if f.AboutDurability() {
+		return max(f.Outcome.Status(), results.Inconclusive)
+	}
+	return f.Outcome.Status()
+}
+
+// The ranks order findings of the same status by how much they explain, the most important first.
+const (
+	rankDurability = iota
+	rankRunRule    // a hang, for example, explains every slow operation
+	rankShortage   // a shortage of capacity explains a backlog and high latencies
+	rankOther
+	rankUndecided
+)
+
+// rank returns the position of f among the findings of the same status.
 func (f Finding) rank() int {
-	t := f.Threshold
 	switch {
 	case f.AboutDurability():
-		return 0
+		return rankDurability
 	case f.Outcome == Undecided, f.Outcome == Skipped:
-		return 4
-	case t == nil && !f.IsIncident(results.Aborted):
-		return 1
-	case f.AboutCapacity() && f.Metric() != metrics.Backlog && f.Value != nil && !t.Passes(*f.Value):
-		return 2
+		return rankUndecided
+	case f.Threshold == nil && !f.IsIncident(results.Aborted):
+		return rankRunRule
+	case f.AboutCapacity() && f.Metric() != metrics.Backlog && f.valueMisses():
+		return rankShortage
 	}
-	return 3
+	return rankOther
 }
+
+// valueMisses reports whether f has a value that misses its threshold, whatever the outcome. f must have a
+// threshold.
+func (f Finding) valueMisses() bool { return f.Value != nil && !f.Threshold.Passes(*f.Value) }

@@ -13,8 +13,9 @@ const (
 	// syscallSeconds is the cost of a system call alone. The fastest devices with power-loss
 	// protection need over twice as long for a cache flush.
 	syscallSeconds = 5e-6
-	// noopRatio is how many times faster than a file's fsync a rename with a directory fsync is
-	// if the latter does nothing. On journaling file systems the ratio is 0.5 to 2.
+	// noopRatio is the ratio of a file's fsync latency to the latency of a rename with a directory fsync,
+	// above which the directory fsync is taken to do nothing. On journaling file systems the ratio is 0.5 to
+	// 2.
 	noopRatio = 20
 	// minSyncs is how many fsyncs a round needs to be compared with the I/O request count.
 	minSyncs = 20
@@ -23,35 +24,41 @@ const (
 // noopSync withholds a pass if fsync cannot have made anything durable: it caused no I/O, or
 // it returned too fast.
 func noopSync(run *results.Run) []Finding {
-	if run.Volume.Durability.State == system.NotDurable { // stronger evidence
+	if run.Volume.Durability.State == system.NotDurable { // the durability rule has stronger evidence
 		return nil
 	}
-	files, directories := run.Rounds.Readings(metrics.Fsync), run.Rounds.Readings(metrics.DirSync)
+	fileSyncs := run.Rounds.Readings(metrics.Fsync)
+	dirSyncs := run.Rounds.Readings(metrics.DirSync)
 	writers := float64(max(1, run.Concurrency))
-	if f, found := syncsWithoutIO(run, files, writers); found {
-		f.Outcome, f.Reason = Inconclusive, FileSyncWithoutIO // the kernel may not count the path to the storage
+
+	if f, found := syncsWithoutIO(run, fileSyncs, writers); found {
+		f.Outcome = Inconclusive // the kernel may not count the path to the storage
+		f.Reason = FileSyncWithoutIO
 		return []Finding{f}
 	}
-	f, found := syncsWithoutIO(run, directories, 1)
-	sync := files.Merged().Quantile(0.5)
-	rename := directories.Merged().Quantile(0.5)
-	call := callSeconds(run, metrics.Fsync, sync)
-	switch {
-	case found:
+	if f, found := syncsWithoutIO(run, dirSyncs, 1); found {
+		f.Outcome = Warned
 		f.Reason = DirSyncWithoutIO
-	case call < syscallSeconds:
-		f.Reason, f.Value = FileSyncTooFast, &call
-	case rename*noopRatio < sync/writers: // concurrent fsyncs may queue
-		f.Reason, f.Value, f.Bound = DirSyncTooFast, &rename, sync
-	default:
-		return nil
+		return []Finding{f}
 	}
-	f.Rule, f.Outcome = RuleNoopSync, Warned
-	return []Finding{f}
+
+	fileMedian := fileSyncs.Merged().Quantile(0.5)
+	dirMedian := dirSyncs.Merged().Quantile(0.5)
+	call := callSeconds(run, metrics.Fsync, fileMedian)
+	switch {
+	case call < syscallSeconds:
+		return []Finding{{Rule: RuleNoopSync, Outcome: Warned, Reason: FileSyncTooFast, Value: &call}}
+	case dirMedian*noopRatio < fileMedian/writers: // concurrent fsyncs may queue
+		return []Finding{{
+			Rule: RuleNoopSync, Outcome: Warned, Reason: DirSyncTooFast, Value: &dirMedian, Bound: fileMedian,
+		}}
+	}
+	return nil
 }
 
-// callSeconds returns an upper bound on the time of the fsync call within an operation of the given median.
-// That of metrics.Fsync includes a write, which alone takes longer than syscallSeconds.
+// callSeconds returns an upper bound on the latency of the fsync call within an operation, given the
+// operation's median latency. An operation of metrics.Fsync includes a write, which alone takes longer than
+// syscallSeconds, so the separate measurement of the call is used if the run has one.
 func callSeconds(run *results.Run, operation metrics.Metric, median float64) float64 {
 	calls := run.Rounds.Readings(metrics.FsyncCall)
 	if operation != metrics.Fsync || len(calls) == 0 {
@@ -61,7 +68,7 @@ func callSeconds(run *results.Run, operation metrics.Metric, median float64) flo
 }
 
 // noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
-// That needs the counters of a block device, or a FUSE daemon in the same PID namespace.
+// Such a count needs the counters of a block device, or a FUSE daemon in the same PID namespace.
 func noopSyncTested(run *results.Run) bool {
 	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.Device.Name != "" {
 		return false // a device in software may drop the requests that it counts
@@ -71,28 +78,44 @@ func noopSyncTested(run *results.Run) bool {
 	})
 }
 
-// syncsWithoutIO finds the first round in which each writer made over twice as many fsyncs as there were
-// I/O requests. Each fsync of one writer needs a request, which others may share. One round is enough,
-// since other programs may have made the requests in the others.
+// syncsWithoutIO returns a finding, without its outcome and reason, for the first round in which each writer
+// made over twice as many fsyncs as there were I/O requests. Each fsync of a writer needs a request, although
+// concurrent writers may share one. A single round is enough evidence, because the requests in the other
+// rounds may be from other programs.
 func syncsWithoutIO(run *results.Run, readings measure.Readings, writers float64) (_ Finding, found bool) {
-	dax := slices.Contains(run.Volume.MountOptions, "dax") || slices.Contains(run.Volume.MountOptions, "dax=always")
 	for _, r := range readings {
-		var requests float64
-		switch d := r.System.Device; {
-		case r.Latency == nil:
-			continue
-		case r.System.DownstreamRequests != nil:
-			requests = float64(*r.System.DownstreamRequests)
-		// A file system may span devices, so one device's count is evidence only if fsync was
-		// instant. Persistent memory (dax) needs no requests.
-		case d != nil && !dax && callSeconds(run, r.Metric, r.Latency.Quantile(0.5)) < syscallSeconds:
-			requests = float64(d.Writes + d.Flushes)
-		default:
+		if r.Latency == nil {
 			continue
 		}
-		if syncs := float64(r.Latency.Count()); syncs >= minSyncs && 2*requests < syncs/writers {
+		requests, counted := ioRequests(run, r)
+		if !counted {
+			continue
+		}
+		syncs := float64(r.Latency.Count())
+		syncsPerWriter := syncs / writers
+		if syncs >= minSyncs && syncsPerWriter > 2*requests {
 			return Finding{Rule: RuleNoopSync, Value: &requests, Bound: syncs, Missed: measure.Readings{r}}, true
 		}
 	}
 	return Finding{}, false
+}
+
+// ioRequests returns the number of requests that may have made the fsyncs of a reading durable. counted is
+// false if the round has no count that is valid evidence.
+func ioRequests(run *results.Run, r measure.Reading) (requests float64, counted bool) {
+	if r.System.DownstreamRequests != nil {
+		return float64(*r.System.DownstreamRequests), true
+	}
+	device := r.System.Device
+	options := run.Volume.MountOptions
+	isPersistentMemory := slices.Contains(options, "dax") || slices.Contains(options, "dax=always")
+	if device == nil || isPersistentMemory { // persistent memory needs no requests
+		return 0, false
+	}
+	// A file system may span devices, so one device's count is evidence only if fsync was instant.
+	instant := callSeconds(run, r.Metric, r.Latency.Quantile(0.5)) < syscallSeconds
+	if !instant {
+		return 0, false
+	}
+	return float64(device.Writes + device.Flushes), true
 }

@@ -1,6 +1,6 @@
 package evaluate
 
-// This file evaluates a run in progress, to tell which rounds are still worth running.
+// This file evaluates a run in progress, to decide which rounds are still worth running.
 
 import (
 	"slices"
@@ -9,8 +9,9 @@ import (
 	"storebench/results/measure"
 )
 
-// CertainFailure reports whether a run in progress has a failure that its remaining rounds cannot reverse. If it has
-// only one that they may reverse, suspect is the step that decides it.
+// CertainFailure reports whether a run in progress has a failure that its remaining rounds cannot reverse. If
+// all failures are still reversible, suspect is the name of the first step with such a failure, or "" if none
+// has one.
 func CertainFailure(run *results.Run) (certain bool, suspect string) {
 	for _, f := range Run(run).With(Failed) {
 		if irreversible(run, f) {
@@ -26,7 +27,7 @@ func CertainFailure(run *results.Run) (certain bool, suspect string) {
 // irreversible reports whether a failure would stand after the remaining rounds.
 func irreversible(run *results.Run, f Finding) bool {
 	switch {
-	case f.Rule == RuleSlowdown:
+	case f.Rule == RuleSlowdown: // the volume may recover
 		return false
 	case f.Threshold == nil, worstRoundDecides(f.Threshold):
 		return true
@@ -42,8 +43,8 @@ func irreversible(run *results.Run, f Finding) bool {
 // maxSamplingSeconds is the longest that a step measures in order to collect the samples for a percentile.
 const maxSamplingSeconds = 150
 
-// UndecidedSteps returns the names of the steps with a threshold that another round may decide. A run that cannot
-// exit 0 anyway needs none.
+// UndecidedSteps returns the names of the steps with a threshold that another round may decide. It returns
+// nil if the run has failed, or if it has an inconclusive finding that more rounds cannot decide.
 func UndecidedSteps(run *results.Run) (names []string) {
 	v := Run(run)
 	if v.Status == results.Fail {
@@ -51,11 +52,11 @@ func UndecidedSteps(run *results.Run) (names []string) {
 	}
 	for _, f := range v.With(Inconclusive, Undecided) {
 		step := run.StepOf(f.Metric())
-		repeat := f.Threshold != nil && worthRepeating(run, step, f)
-		if !repeat && f.Outcome == Inconclusive {
+		decidable := f.Threshold != nil && worthRepeating(run, step, f)
+		if !decidable && f.Outcome == Inconclusive {
 			return nil
 		}
-		if repeat && !slices.Contains(names, step.Name) {
+		if decidable && !slices.Contains(names, step.Name) {
 			names = append(names, step.Name)
 		}
 	}
@@ -68,8 +69,14 @@ func worthRepeating(run *results.Run, step results.Step, f Finding) bool {
 	if f.Reason == TooFewSamples {
 		needed := float64(measure.MinSamples(f.Threshold.Stat.Quantile))
 		collected := float64(f.Readings.Merged().Count())
-		return float64(rounds)*step.Seconds*needed <= maxSamplingSeconds*collected
+		secondsSoFar := float64(rounds) * step.Seconds
+		// At the rate so far, the needed samples take secondsSoFar × needed / collected.
+		return secondsSoFar*needed <= maxSamplingSeconds*collected
 	}
-	// CPU contention may pass, so the short steps get up to twice their rounds. More samples cannot lower a maximum.
-	return f.LimitedByCPUs() && !step.UnderLoad() && !worstRoundDecides(f.Threshold) && rounds < 2*step.Rounds
+	if worstRoundDecides(f.Threshold) { // more rounds cannot lower a maximum
+		return false
+	}
+	// CPU contention may end, so the short steps, which run without the workload, get up to twice their
+	// rounds.
+	return f.LimitedByCPUs() && !step.UnderLoad() && rounds < 2*step.Rounds
 }

@@ -16,14 +16,16 @@ type RandomReads struct {
 	workload workload.Workload
 	// others are the terms of metrics.ThroughputShare: the writes and the sequential reads.
 	others []Use
-	// volume is the read throughput, and streams has that of one stream for each group.
-	volume  Capacity
+	// volume is the read throughput of the volume.
+	volume Capacity
+	// streams holds, for each stream group, the throughput at which a single stream loads blocks.
 	streams []Capacity
 }
 
 // RandomReadsOf returns the random reads of a run, or nil if it has none or lacks a measurement.
 func RandomReadsOf(run *results.Run) *RandomReads {
-	rec, w := &run.Recording, run.Workload
+	rec := &run.Recording
+	w := run.Workload
 	demand := DemandOf(rec)
 	if demand == nil || !w.HasRandomReads() {
 		return nil
@@ -47,12 +49,14 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 	return r
 }
 
-// Use returns the scarcer of two: the random reads of all streams with the read throughput of the volume, and those
-// of the busiest stream with what it can load, one block at a time.
+// Use returns the use with the larger share, of these two: the random reads of all streams against the
+// volume's read throughput, and the random reads of the busiest stream against the throughput of a single
+// stream, which loads one block at a time.
 func (r RandomReads) Use() Use {
-	scarcest := Use{r.workload.RandomReadRate(), r.volume}
+	scarcest := Use{Demand: r.workload.RandomReadRate(), Capacity: r.volume}
 	for i, reads := range r.workload.RandomReads() {
-		stream := Use{reads.Throughput() / float64(r.workload.Streams[i].Count), r.streams[i]}
+		perStream := reads.Throughput() / float64(r.workload.Streams[i].Count)
+		stream := Use{Demand: perStream, Capacity: r.streams[i]}
 		if stream.Demand > 0 && stream.Share() > scarcest.Share() {
 			scarcest = stream
 		}
@@ -71,8 +75,8 @@ func (r RandomReads) Warmup() workload.Warmup {
 	return r.workload.Warmup(capacity)
 }
 
-// withholdWarmup makes a passed warm-up undecided if the workload overloads the volume, since Warmup assumes that
-// the queue drains once the cache is full. The overload has already decided the verdict.
+// withholdWarmup makes a passed warm-up undecided if the workload overloads the volume, since Warmup assumes
+// that the queue drains once the cache is full. The overload has already decided the verdict.
 func withholdWarmup(findings []Finding) {
 	if !slices.ContainsFunc(findings, showsOverload) {
 		return
@@ -80,7 +84,8 @@ func withholdWarmup(findings []Finding) {
 	for i := range findings {
 		f := &findings[i]
 		if f.Metric() == metrics.WarmupWait && f.Outcome == Passed {
-			f.Outcome, f.Reason = Undecided, Saturated
+			f.Outcome = Undecided
+			f.Reason = Saturated
 			f.AtLeast = true
 		}
 	}
@@ -88,12 +93,11 @@ func withholdWarmup(findings []Finding) {
 
 // showsOverload reports whether f is a miss of a built-in failure threshold beyond which requests queue.
 func showsOverload(f Finding) bool {
-	affected := []metrics.Metric{metrics.Backlog, metrics.IOPSShare, metrics.TotalThroughputShare}
-	if !slices.Contains(affected, f.Metric()) || f.Value == nil {
+	overloadMetrics := []metrics.Metric{metrics.Backlog, metrics.IOPSShare, metrics.TotalThroughputShare}
+	if !slices.Contains(overloadMetrics, f.Metric()) {
 		return false
 	}
-	t := f.Threshold
-	return t.Level == profiles.LevelFail && !t.Custom && !t.Passes(*f.Value)
+	return f.Threshold.Level == profiles.LevelFail && !f.Threshold.Custom && f.valueMisses()
 }
 
 // uses returns the terms of metrics.TotalThroughputShare.
@@ -109,10 +113,11 @@ func (r RandomReads) scaled(factor float64) RandomReads {
 	return r
 }
 
-// growthUntil returns the multiple of the workload at which it misses a threshold on metrics.TotalThroughputShare or
-// metrics.WarmupWait. Neither is proportional to the workload, since less of a larger store is cached.
+// growthUntil returns the multiple of the workload at which it misses a threshold on
+// metrics.TotalThroughputShare or metrics.WarmupWait. Neither is proportional to the workload, since less of
+// a larger store is cached.
 func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
-	const minFactor, maxFactor = 1e-6, 1e6
+	const minFactor, maxFactor = 1e-6, 1e6 // the range of the search
 	misses := func(factor float64) bool {
 		if t.Metric == metrics.WarmupWait {
 			return !t.Passes(r.scaled(factor).Warmup().MaxWait)
@@ -125,36 +130,43 @@ func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
 	return workload.Bisect(1, maxFactor, misses)
 }
 
-// cachedLoadsSaturate reports whether loads from the page cache explain why the streams of some readings fell behind:
-// the run kept a CPU busy rather than the device, and those loads can take all the time of a stream.
+// cachedLoadsSaturate reports whether block loads from the page cache explain why the streams of the readings
+// fell behind. This is the case if the run kept a CPU busy but not the device, and if the cached loads that
+// one stream needs take most of that stream's time.
 func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 	if len(readings) == 0 {
 		return false
 	}
-	const busyCPUs = 0.75
-	subject, cpu, device := readings[0].Subject, readings[0].System.CPU, readings[0].System.Device
+	const busyCPUs = 0.75 // the share of one CPU from which that CPU counts as busy
+	subject := readings[0].Subject
+	cpu := readings[0].System.CPU
+	device := readings[0].System.Device
 	usedCPU := cpu != nil && cpu.Used >= busyCPUs
 	usedDevice := device != nil && device.Busy >= cause.DeviceBusy
-	throughput := run.Rounds.Readings(metrics.BlockLoadCached).Of(subject).Median()
-	if !usedCPU || usedDevice || throughput <= 0 {
+	cachedThroughput := run.Rounds.Readings(metrics.BlockLoadCached).Of(subject).Median()
+	if !usedCPU || usedDevice || cachedThroughput <= 0 {
 		return false
 	}
 	w := run.Workload
 	for i, reads := range w.RandomReads() {
 		if w.Subject(i) == subject {
-			perStream := (reads.ColdThroughput() - reads.Throughput()) / float64(w.Streams[i].Count)
-			return perStream >= busyCPUs*throughput
+			cachedDemand := reads.ColdThroughput() - reads.Throughput()
+			perStream := cachedDemand / float64(w.Streams[i].Count)
+			return perStream >= busyCPUs*cachedThroughput
 		}
 	}
 	return false
 }
 
-// waitsForBlocks reports whether readings are of block loads that spent most of their time on the volume. Loads from
-// the page cache had the same CPUs, so contention for those does not explain them.
+// waitsForBlocks reports whether the readings are block loads that spent most of their time waiting for the
+// volume: their throughput is less than half of the throughput from the page cache. Both kinds of loads ran
+// on the same CPUs, so CPU contention does not explain the difference.
 func waitsForBlocks(run *results.Run, readings measure.Readings) bool {
 	if len(readings) == 0 || readings[0].Metric != metrics.BlockLoad {
 		return false
 	}
-	cached := run.Rounds.Readings(metrics.BlockLoadCached).Of(readings[0].Subject)
-	return readings.Of(readings[0].Subject).Median() < cached.Median()/2
+	subject := readings[0].Subject
+	cold := readings.Of(subject).Median()
+	cached := run.Rounds.Readings(metrics.BlockLoadCached).Of(subject).Median()
+	return cold < cached/2
 }

@@ -8,8 +8,9 @@ import (
 	"storebench/results"
 )
 
-// reducedLoad withholds exit code 0 from a run of only a part of the workload, unless its measurements carry over to
-// the whole. Value is the fraction that ran. findings has the thresholds, which may fail the scaled demand.
+// reducedLoad makes a run inconclusive if only a part of the workload ran, unless the measurements also hold
+// for the whole workload. The Value of the finding is the fraction that ran. findings must include the
+// findings of the thresholds.
 func reducedLoad(run *results.Run, findings []Finding) []Finding {
 	fraction := fractionOf(MostReducedStep(run))
 	if fraction >= 1 || len(run.Rounds.Readings(metrics.Backlog)) == 0 {
@@ -31,9 +32,11 @@ func reducedLoad(run *results.Run, findings []Finding) []Finding {
 	return []Finding{f}
 }
 
-// MostReducedStep returns the step that ran less of the workload: that of the steady load, or that of the failover.
+// MostReducedStep returns the step of the steady load or the step of the failover, whichever ran the smaller
+// fraction of the workload.
 func MostReducedStep(run *results.Run) results.Step {
-	steady, failover := run.StepOf(metrics.Backlog), run.StepOf(metrics.WriteFullStateSync)
+	steady := run.StepOf(metrics.Backlog)
+	failover := run.StepOf(metrics.WriteFullStateSync)
 	if fractionOf(failover) < fractionOf(steady) {
 		return failover
 	}
@@ -43,16 +46,18 @@ func MostReducedStep(run *results.Run) results.Step {
 // fractionOf returns the share of the workload that a step ran, above 0 and up to 1.
 func fractionOf(step results.Step) float64 { return cmp.Or(step.Fraction, 1) }
 
-// semaphoreCanQueue reports whether the streams and consumers of w may wait for the I/O semaphore while the volume
-// has spare capacity. A large semaphore exceeds the queue depth at which that capacity was measured many times over.
+// semaphoreCanQueue reports whether the streams and consumers of w may wait for the I/O semaphore while the
+// volume has spare capacity.
 func semaphoreCanQueue(w workload.Workload) bool {
+	// A semaphore of this size is many times the queue depth at which the volume's capacity was measured.
 	const largeSemaphore = 1024
 	writers := w.StreamCount() + workload.Sum(w, workload.StreamGroup.DurableConsumers)
 	return w.Server.Semaphore > 0 && w.Server.Semaphore < min(writers, largeSemaphore)
 }
 
-// hasSpareCapacity reports whether the scaled demand passed the thresholds on IOPS and throughput. Nearer to its limits,
-// only the latency under the whole load shows whether a volume keeps up.
+// hasSpareCapacity reports whether the scaled demand passed every threshold on a share, including those on
+// IOPS and throughput. If a volume is closer to its limits, only the latency under the whole load shows
+// whether the volume keeps up.
 func hasSpareCapacity(findings []Finding) bool {
 	passed := map[metrics.Metric]bool{}
 	for _, f := range findings {
@@ -67,10 +72,14 @@ func hasSpareCapacity(findings []Finding) bool {
 	return passed[metrics.IOPSShare] && passed[metrics.ThroughputShare]
 }
 
-// latenciesScale reports whether all that was measured under a reduced load would pass under the whole.
+// latenciesScale reports whether every value that was measured under a reduced load would still pass its
+// threshold under the whole workload.
 func latenciesScale(run *results.Run, findings []Finding) bool {
 	for _, f := range findings {
-		reduced := f.Threshold != nil && f.Value != nil && fractionOf(run.StepOf(f.Metric())) < 1
+		if f.Threshold == nil || f.Value == nil {
+			continue
+		}
+		reduced := fractionOf(run.StepOf(f.Metric())) < 1
 		if reduced && !f.Threshold.Passes(*f.Value*growthToFullLoad(run, f)) {
 			return false
 		}
@@ -78,25 +87,34 @@ func latenciesScale(run *results.Run, findings []Finding) bool {
 	return true
 }
 
-// growthToFullLoad returns the factor by which the value of a threshold may be higher under the whole workload. It is 1
-// if all of that ran.
+// growthToFullLoad returns the factor by which the value of a finding may be higher under the whole workload.
+// The factor is 1 if the whole workload ran.
 func growthToFullLoad(run *results.Run, f Finding) float64 {
 	fraction := fractionOf(run.StepOf(f.Metric()))
 	switch {
 	case fraction >= 1:
 		return 1
 	case f.AboutClients(), f.Metric() == metrics.StreamUtilization, f.Metric() == metrics.WriteFullStateSync:
-		// With spare capacity, waits grow no faster than the bursts of writeback, which are proportional to the load.
+		// With spare capacity, waits grow no faster than the bursts of writeback, which are proportional to
+		// the load.
 		return 1 / fraction
 	case f.Metric() == metrics.Election:
-		// All groups voted, but with the IOPS that the reduced load left.
-		const maxShare = 0.95
-		demand := DemandOf(&run.Recording)
-		if demand == nil {
-			return 1
-		}
-		share := min(maxShare, TotalShare(Uses(run, *demand, metrics.IOPSShare)))
-		return (1 - fraction*share) / (1 - share)
+		return electionGrowth(run, fraction)
 	}
 	return 1
+}
+
+// electionGrowth is growthToFullLoad for an election storm that ran beside a fraction of the workload. All
+// Raft groups voted, but they had more spare IOPS than the whole workload would leave.
+func electionGrowth(run *results.Run, fraction float64) float64 {
+	const maxShare = 0.95 // keeps the factor finite for a saturated volume
+	demand := DemandOf(&run.Recording)
+	if demand == nil {
+		return 1
+	}
+	uses := Uses(run, *demand, metrics.IOPSShare)
+	share := min(maxShare, TotalShare(uses))
+	spareAtReducedLoad := 1 - fraction*share
+	spareAtFullLoad := 1 - share
+	return spareAtReducedLoad / spareAtFullLoad
 }

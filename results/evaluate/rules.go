@@ -17,31 +17,31 @@ var volumeRules = []func(*results.Run) []Finding{
 
 // applyRules applies the rules about the run as a whole.
 func applyRules(run *results.Run) []Finding {
-	all := Incidents(run, run.Incidents)
+	findings := Incidents(run, run.Incidents)
 	if run.Cluster == nil && !run.Host.Qualifies() {
-		return append(all, Finding{Rule: RulePlatform, Outcome: Inconclusive})
+		return append(findings, Finding{Rule: RulePlatform, Outcome: Inconclusive})
 	}
 	if b := run.Baseline; b != nil && b.Status != results.Pass {
 		outcome := Inconclusive
 		if b.Status == results.Fail {
 			outcome = Failed
 		}
-		all = append(all, Finding{Rule: RuleBaseline, Outcome: outcome})
+		findings = append(findings, Finding{Rule: RuleBaseline, Outcome: outcome})
 	}
 	if run.Cluster == nil {
 		for _, rule := range volumeRules {
-			all = append(all, rule(run)...)
+			findings = append(findings, rule(run)...)
 		}
 	}
-	return all
+	return findings
 }
 
 // Incidents returns a finding for each of the incidents that affects the verdict of run.
-func Incidents(run *results.Run, incidents []results.Incident) (all []Finding) {
+func Incidents(run *results.Run, incidents []results.Incident) (findings []Finding) {
 	for _, in := range incidents {
 		f := Finding{Rule: RuleIncident, Outcome: Inconclusive, Incident: &in}
 		switch in.Kind {
-		case results.OutOfTime: // the thresholds have either enough data or too little
+		case results.OutOfTime: // each threshold reports missing data by itself
 			continue
 		case results.Interrupted:
 			if run.Profile.Soak { // Ctrl-C is a normal end
@@ -50,13 +50,15 @@ func Incidents(run *results.Run, incidents []results.Incident) (all []Finding) {
 		case results.Unresponsive:
 			f.Outcome = Failed
 		case results.Rejected, results.StoreFull:
-			f.Outcome, f.Cause = Failed, &cause.Cause{Name: cause.ServerError}
+			f.Outcome = Failed
+			f.Cause = &cause.Cause{Name: cause.ServerError}
 		case results.Stalled, results.VolumeError:
-			f.Outcome, f.Cause = Failed, new(incidentCause(run, in))
+			f.Outcome = Failed
+			f.Cause = new(incidentCause(run, in))
 		}
-		all = append(all, f)
+		findings = append(findings, f)
 	}
-	return all
+	return findings
 }
 
 // incidentCause returns the cause of a hang or an I/O error.
@@ -65,7 +67,7 @@ func incidentCause(run *results.Run, in results.Incident) cause.Cause {
 		return cause.Cause{Name: cause.Blocked}
 	}
 	c := causeCase(run, nil)
-	if in.Kind == results.Stalled {
+	if in.Kind == results.Stalled { // any round before a hang may show a throttle
 		for i := range run.Rounds {
 			c.Readings = append(c.Readings, measure.Reading{Round: &run.Rounds[i]})
 		}
@@ -85,14 +87,15 @@ func durability(run *results.Run) []Finding {
 		return []Finding{f}
 	}
 	if _, unsupported := run.Volume.Unsupported(); unsupported {
-		f.Rule, f.Outcome = RuleSupported, Warned
+		f.Rule = RuleSupported
+		f.Outcome = Warned
 		return []Finding{f}
 	}
 	return nil
 }
 
-// freeSpace fails a volume that has too little free space for the stored bytes. Value is what it has, and
-// Bound what they need.
+// freeSpace fails a volume that has too little free space for the stored data. The Value of the finding is
+// the available bytes, and Bound is the required bytes.
 func freeSpace(run *results.Run) []Finding {
 	required, available := Space(run)
 	if run.Volume.SizeBytes == 0 || required <= available {
@@ -101,13 +104,15 @@ func freeSpace(run *results.Run) []Finding {
 	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
 }
 
-// fileStoreLimit warns if the streams outgrow the server's max_file_store. That is a fault of the configuration, so the
-// volume does not fail. Value is the setting, and Bound what the streams need.
+// fileStoreLimit warns if the streams outgrow the server's max_file_store. This is a fault of the
+// configuration, so the volume does not fail. The Value of the finding is the setting, and Bound is the bytes
+// that the streams need.
 func fileStoreLimit(run *results.Run) []Finding {
 	w := run.Workload
 	needed, available := Space(run)
 	if w.Server.MaxFileStore == 0 && needed <= available {
-		// The default follows the free space. That holds the stored bytes, but max_bytes may reserve more.
+		// The default is a share of the free space. The stored data fits into that share, but the max_bytes
+		// of the streams may reserve more.
 		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)
 	}
 	if !w.OutgrowsFileStore() {
@@ -122,9 +127,12 @@ func fileStoreLimit(run *results.Run) []Finding {
 // pool blocks writes for 60 s by default and then fails them (lvmthin(7)), while its volumes still
 // show free space.
 func blameThinPool(v system.Volume, findings []Finding) {
+	if v.ThinPool == nil {
+		return
+	}
 	for i, f := range findings {
 		stalled := f.Metric() == metrics.IOStall && f.Outcome == Failed
-		if v.ThinPool != nil && (stalled || f.IsIncident(results.Stalled, results.VolumeError, results.Full)) {
+		if stalled || f.IsIncident(results.Stalled, results.VolumeError, results.Full) {
 			findings[i].Cause = &cause.Cause{Name: cause.ThinPool}
 		}
 	}

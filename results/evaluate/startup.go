@@ -11,19 +11,24 @@ type Startup struct {
 	Cached  float64 // with a warm page cache
 }
 
-// cachedStartups has the metric with a warm page cache for each start-up time.
+// cachedStartups maps each start-up metric to its counterpart with a warm page cache.
 var cachedStartups = map[metrics.Metric]metrics.Metric{
 	metrics.Startup: metrics.StartupCached, metrics.CrashRecovery: metrics.CrashRecoveryCached,
 }
 
-// StartupOf returns the start-up time that a metric measured. It is zero for any other metric, or without data.
+// StartupOf returns the start-up time that a metric measured. It is zero for any other metric, or without
+// data.
 func StartupOf(run *results.Run, metric metrics.Metric) Startup {
 	cached, isStartup := cachedStartups[metric]
 	if !isStartup {
 		return Startup{}
 	}
-	return Startup{run.Rounds.Readings(metric).Median(), run.Rounds.Readings(cached).Median()}
+	return Startup{
+		Seconds: run.Rounds.Readings(metric).Median(),
+		Cached:  run.Rounds.Readings(cached).Median(),
+	}
 }
 
-// CPUBound reports whether the CPUs set the time rather than the volume: the fastest volume would not halve it.
+// CPUBound reports whether the CPUs set the time rather than the volume: the fastest volume would not halve
+// it.
 func (s Startup) CPUBound() bool { return s.Cached > s.Seconds/2 }

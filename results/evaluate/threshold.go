@@ -15,29 +15,39 @@ import (
 )
 
 // applyThresholds evaluates each threshold of the run for each subject of its metric.
-func applyThresholds(run *results.Run) (all []Finding) {
+func applyThresholds(run *results.Run) (findings []Finding) {
 	for _, t := range run.Thresholds {
 		readings := run.Rounds.Readings(t.Metric)
 		for _, subject := range subjects(run, t.Metric, readings) {
-			c := check{run: run, pooled: readings}
-			c.Finding = Finding{Rule: RuleThreshold, Subject: subject, Readings: readings.Of(subject)}
-			c.Threshold = new(t.Absolute(loadOf(run, t).Only(subject).Rate()))
+			subjectRate := loadOf(run, t).Only(subject).Rate()
+			c := check{run: run, allSubjects: readings}
+			c.Finding = Finding{
+				Rule:      RuleThreshold,
+				Threshold: new(t.Absolute(subjectRate)),
+				Subject:   subject,
+				Readings:  readings.Of(subject),
+			}
 			c.decide()
-			all = append(all, c.Finding)
+			findings = append(findings, c.Finding)
 		}
 	}
-	return all
+	return findings
 }
 
-// subjects returns those that a threshold on a metric is evaluated for: at least one, so that it cannot
-// pass on no data. In a running cluster, neither must a server without a probe, or a group whose gets are missing.
+// subjects returns the subjects for which a threshold on a metric is evaluated. There is always at least one,
+// so that a threshold cannot pass without data.
 func subjects(run *results.Run, metric metrics.Metric, readings measure.Readings) []string {
-	switch {
-	case run.Cluster != nil && metric == metrics.FsyncDelay && run.Cluster.Seconds > 0 && len(run.Cluster.Servers) > 0:
-		return run.Cluster.Servers
-	case run.Cluster != nil && metric == metrics.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
-		return groupsWithGets(run.Workload)
-	case len(readings) == 0:
+	// In a running cluster, a server without a probe or a group without measured gets must not pass either,
+	// so the subjects include those without readings.
+	if cluster := run.Cluster; cluster != nil {
+		switch {
+		case metric == metrics.FsyncDelay && cluster.Seconds > 0 && len(cluster.Servers) > 0:
+			return cluster.Servers
+		case metric == metrics.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
+			return groupsWithGets(run.Workload)
+		}
+	}
+	if len(readings) == 0 {
 		return []string{""}
 	}
 	return readings.Subjects()
@@ -53,8 +63,8 @@ func groupsWithGets(w workload.Workload) (names []string) {
 	return names
 }
 
-// loadOf returns the workload that a relative bound of t refers to. A test cluster may run less than the run's,
-// and then cannot complete operations at a higher rate.
+// loadOf returns the workload that t refers to if t is relative to the message rate. A test cluster may run
+// less than the run's workload, and then cannot complete operations at a higher rate than its own load.
 func loadOf(run *results.Run, t profiles.Threshold) workload.Workload {
 	if load := run.StepOf(t.Metric).Load; load != nil && t.Stat.Name == profiles.StatRate {
 		return *load
@@ -62,30 +72,35 @@ func loadOf(run *results.Run, t profiles.Threshold) workload.Workload {
 	return run.Workload
 }
 
-// check is a finding about a threshold while it is being decided.
+// check is the finding of one threshold and subject while it is being decided.
 type check struct {
 	Finding
-	run    *results.Run
-	pooled measure.Readings // of all subjects
-	values []float64        // the statistic of each of Readings
+	run         *results.Run
+	allSubjects measure.Readings // the readings of the threshold's metric for all subjects
+	values      []float64        // values[i] is the threshold's statistic of Readings[i]
 }
 
 // isRate reports whether t requires a minimum rate or throughput.
 func isRate(t *profiles.Threshold) bool {
 	unit := t.BaseUnit()
-	return t.Op.HigherIsBetter() && (unit == units.PerSecond || unit == units.BytesPerSecond)
+	perSecond := unit == units.PerSecond || unit == units.BytesPerSecond
+	return perSecond && t.Op.HigherIsBetter()
 }
 
-// worstRoundDecides reports whether a miss in one round is a miss of t: for a maximum, and for a
-// single value other than a rate or a derived one.
+// worstRoundDecides reports whether a miss in one round is a miss of t.
 func worstRoundDecides(t *profiles.Threshold) bool {
-	return t.Stat.Name == profiles.StatMax || t.Stat.PerRound() && !isRate(t) && !t.Metric.Is(metrics.Derived)
+	if t.Stat.Name == profiles.StatMax {
+		return true
+	}
+	medianRoundDecides := isRate(t) || t.Metric.Is(metrics.Derived)
+	return t.Stat.PerRound() && !medianRoundDecides
 }
 
-// decide compares the measured value with the bound. It then withholds a pass that lacks evidence,
-// makes a miss inconclusive if CPU contention is its cause, and applies the threshold's level.
+// decide sets the outcome. It compares the measured value with the threshold, withholds a pass that lacks
+// evidence, makes a miss inconclusive if the CPUs are its cause, and applies the threshold's level.
 func (c *check) decide() {
 	c.compare()
+	aboutClusterServer := c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(metrics.PerServer)
 	switch {
 	case c.Outcome == Passed:
 		c.requireEvidence()
@@ -93,35 +108,42 @@ func (c *check) decide() {
 		c.Missed = c.violating()
 		c.Cause = new(c.findCause())
 		if c.LimitedByCPUs() {
-			c.Outcome, c.Reason = Inconclusive, CPUContention
+			c.setInconclusive(CPUContention)
 		}
-	case c.Outcome == NotMeasured && c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(metrics.PerServer):
-		c.Cause = new(c.findCause())
-	case c.Reason == TooFewSamples || c.Reason == GeneratorLimited:
+	case c.Outcome == NotMeasured && aboutClusterServer:
+		c.Cause = new(c.findCause()) // explains why the server has no probe
+	case c.Reason == TooFewSamples, c.Reason == GeneratorLimited:
 		if found := c.findCause(); found.Name == cause.CPU {
 			c.Cause = &found
 		}
 	}
-	switch {
-	case c.Threshold.Level != profiles.LevelWarn:
-	case c.Outcome == Failed:
+	c.applyLevel()
+}
+
+// applyLevel lowers the outcome of a threshold with level warn, which can at worst be a warning.
+func (c *check) applyLevel() {
+	if c.Threshold.Level != profiles.LevelWarn {
+		return
+	}
+	if c.Outcome == Failed {
 		c.Outcome = Warned
-	case c.Outcome == Inconclusive:
+	}
+	if c.Outcome == Inconclusive {
 		c.Outcome = Undecided
 	}
 }
 
-// compare computes the threshold's statistic and compares it with the bound.
+func (c *check) setInconclusive(reason Reason) {
+	c.Outcome = Inconclusive
+	c.Reason = reason
+}
+
+// compare computes the threshold's statistic and compares it with the threshold's value.
 func (c *check) compare() {
 	t := c.Threshold
-	c.Readings = c.Readings.Where(func(r measure.Reading) bool {
-		x, ok := results.StatOf(t.Stat, r)
-		if ok {
-			c.values = append(c.values, x)
-		}
-		return ok
-	})
-	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped // merged runs may have skipped different steps
+	c.collectValues()
+	// Merged runs may have skipped different steps, so a skipped step can still have readings.
+	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped
 	switch {
 	case t.Metric.Is(metrics.Share):
 		c.compareShare()
@@ -144,34 +166,50 @@ func (c *check) compare() {
 	}
 }
 
-// compareValue compares x with the bound. NaN is a miss.
-func (c *check) compareValue(x float64) {
-	if c.Outcome, c.Value = Failed, measure.Finite(x); !math.IsNaN(x) && c.Threshold.Passes(x) {
+// collectValues drops the readings that have no data for the threshold's statistic, and sets c.values.
+func (c *check) collectValues() {
+	withData := c.Readings[:0] // applyThresholds gives each check its own copy
+	for _, r := range c.Readings {
+		if value, ok := results.StatOf(c.Threshold.Stat, r); ok {
+			withData = append(withData, r)
+			c.values = append(c.values, value)
+		}
+	}
+	c.Readings = withData
+}
+
+// compareValue records value, and sets the outcome to Passed or Failed. NaN is a miss.
+func (c *check) compareValue(value float64) {
+	c.Value = measure.Finite(value)
+	if !math.IsNaN(value) && c.Threshold.Passes(value) {
 		c.Outcome = Passed
+	} else {
+		c.Outcome = Failed
 	}
 }
 
 // compareRate compares the rate of the median round; see Capacity.
 func (c *check) compareRate() {
-	found := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
-		x, _ := results.StatOf(c.Threshold.Stat, r)
-		return x
+	capacity := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
+		rate, _ := results.StatOf(c.Threshold.Stat, r)
+		return rate
 	})
-	if len(found.Readings) == 0 {
+	if len(capacity.Readings) == 0 {
 		c.Outcome = NotMeasured
 		return
 	}
-	// Streams fsync in parallel, so test servers that had the CPUs for only some of them reach a lower rate.
+	// Streams fsync in parallel, so a test cluster that ran only some of the streams reaches a lower rate.
 	load := c.run.StepOf(c.Metric()).Load
-	if c.Metric() == metrics.PublishRate && load != nil && load.StreamCount() < c.run.Workload.StreamCount() {
-		found.AtLeast = true
+	ranFewerStreams := load != nil && load.StreamCount() < c.run.Workload.StreamCount()
+	if c.Metric() == metrics.PublishRate && ranFewerStreams {
+		capacity.AtLeast = true
 	}
-	c.compareValue(found.Value)
-	c.qualify(found, c.violating())
+	c.compareValue(capacity.Value)
+	c.applyCapacityCaveats(capacity, c.violating())
 }
 
-// compareShare compares the share of the volume's capacity that the workload uses. The readings of the finding are
-// those of the capacity with the largest part in it.
+// compareShare compares the share of the volume's capacity that the workload uses. The finding gets the
+// readings of the capacity that contributes most to the share.
 func (c *check) compareShare() {
 	if demand := DemandOf(&c.run.Recording); demand != nil {
 		c.Uses = Uses(c.run, *demand, c.Metric())
@@ -182,7 +220,7 @@ func (c *check) compareShare() {
 	}
 	largest := slices.MaxFunc(c.Uses, func(a, b Use) int { return cmp.Compare(a.Share(), b.Share()) })
 	c.compareDerived(TotalShare(c.Uses), largest.Capacity.Readings)
-	c.qualify(largest.Capacity, c.Readings)
+	c.applyCapacityCaveats(largest.Capacity, c.Readings)
 }
 
 // compareWarmup compares the longest wait during a warm-up.
@@ -196,10 +234,10 @@ func (c *check) compareWarmup() {
 }
 
 // compareDerived compares the value of a metrics.Derived metric, which rests on the given readings.
-func (c *check) compareDerived(x float64, readings measure.Readings) {
+func (c *check) compareDerived(value float64, readings measure.Readings) {
 	c.Readings = readings
-	c.values = slices.Repeat([]float64{x}, len(readings))
-	c.compareValue(x)
+	c.values = slices.Repeat([]float64{value}, len(readings))
+	c.compareValue(value)
 }
 
 // setMissing sets the outcome of a metrics.Derived metric that lacks its demand or its capacity.
@@ -208,72 +246,100 @@ func (c *check) setMissing() {
 	case c.run.StepOf(c.Metric()).Skipped, c.run.StepOf(metrics.Backlog).Skipped:
 		c.Outcome = Skipped
 	case DemandOf(&c.run.Recording) == nil:
-		c.Outcome, c.Reason = NotMeasured, NoDemand
+		c.Outcome = NotMeasured
+		c.Reason = NoDemand
 	default:
 		c.Outcome = NotMeasured
 	}
 }
 
-// qualify records what is uncertain about the capacity that was compared. missed are the readings behind a miss.
-func (c *check) qualify(found Capacity, missed measure.Readings) {
-	if c.AtLeast = found.AtLeast; found.DroppedFrom > 0 {
-		c.Reason, c.Bound = RateDropped, found.DroppedFrom
+// applyCapacityCaveats records whether the compared capacity dropped during the run, or is only a lower
+// bound. A miss with a lower bound becomes inconclusive, unless the readings behind the miss show that the
+// volume was the limit.
+func (c *check) applyCapacityCaveats(capacity Capacity, missed measure.Readings) {
+	c.AtLeast = capacity.AtLeast
+	if capacity.DroppedFrom > 0 {
+		c.Reason = RateDropped
+		c.Bound = capacity.DroppedFrom
 	}
-	if c.Outcome != Failed || !c.AtLeast {
+	if c.Outcome != Failed || !capacity.AtLeast {
 		return
 	}
 	volumeLimited := cause.SlowDevice(missed) || c.causeOf(missed).Name == cause.Throttle
 	if !volumeLimited {
-		c.Outcome, c.Reason = Inconclusive, GeneratorLimited
+		c.setInconclusive(GeneratorLimited)
 	}
 }
 
-// comparePooled compares the max, mean or min of all operations. One that failed exceeds every
-// bound, and an unfinished one took at least as long as it had been running.
-func (c *check) comparePooled(all *measure.Distribution) {
-	x, _ := results.StatOf(c.Threshold.Stat, measure.Reading{Measurement: measure.Measurement{Latency: all}})
-	c.compareValue(x)
-	failed := all.Failed+all.Missed+all.Clamped > 0
-	c.AtLeast = failed || all.Unfinished > 0
-	reachedBound := x >= c.Threshold.Value
+// comparePooled compares the max, mean or min latency of all operations. A failed operation exceeds every
+// threshold, and an unfinished operation took at least as long as it had been running.
+func (c *check) comparePooled(latency *measure.Distribution) {
+	pooled := measure.Reading{Measurement: measure.Measurement{Latency: latency}}
+	value, _ := results.StatOf(c.Threshold.Stat, pooled)
+	c.compareValue(value)
+
+	hasFailed := latency.Failed+latency.Missed+latency.Clamped > 0
+	hasUnfinished := latency.Unfinished > 0
+	c.AtLeast = hasFailed || hasUnfinished
 	switch {
-	case failed, all.Unfinished > 0 && reachedBound:
+	case hasFailed:
 		c.Outcome = Failed
-	case all.Unfinished > 0:
-		c.Outcome, c.Reason = Inconclusive, Unfinished
+	case hasUnfinished && value >= c.Threshold.Value:
+		c.Outcome = Failed
+	case hasUnfinished:
+		c.setInconclusive(Unfinished)
 	}
 }
 
-// compareQuantile compares a quantile of all operations, among which those without a latency rank
-// as the slowest. With too few samples it is a miss only if the binomial interval of the fraction above
-// the bound lies above the allowed fraction. It then passes only for a quiet stream group whose operations
-// all passed, beside others that have enough samples.
-func (c *check) compareQuantile(all *measure.Distribution) {
-	q, bound := c.Threshold.Stat.Quantile, c.Threshold.Value
-	x, atLeast := all.QuantileOfAll(q)
-	if c.compareValue(x); atLeast {
-		c.Outcome, c.AtLeast = Failed, true
+// compareQuantile compares a quantile of all operations. Operations without a latency rank as the slowest.
+func (c *check) compareQuantile(latency *measure.Distribution) {
+	q := c.Threshold.Stat.Quantile
+	value, amongLost := latency.QuantileOfAll(q)
+	c.compareValue(value)
+	if amongLost {
+		c.Outcome = Failed
+		c.AtLeast = true
 	}
-	samples, needed := all.Count()+all.Lost(), measure.MinSamples(q)
-	if samples >= needed {
-		certainMiss := float64(all.CertainlyAbove(bound)) > (1-q)*float64(samples)
-		if c.Outcome == Failed && all.Unfinished > 0 && !certainMiss {
-			c.Outcome, c.Reason = Inconclusive, Unfinished
-		}
+
+	samples := latency.Count() + latency.Lost()
+	if samples < measure.MinSamples(q) {
+		c.decideWithFewSamples(latency)
 		return
 	}
-	quietGroup := !c.Metric().Is(metrics.PerServer) && c.pooled.Merged().Count() >= needed
-	switch {
-	case quietGroup && all.Lost() == 0 && c.Threshold.Passes(all.Max()):
-	case c.Outcome == Passed, all.FractionAbove(bound).Low <= 1-q:
-		c.Outcome, c.Reason = Inconclusive, TooFewSamples
+	// A miss is not certain if it depends on operations that were abandoned before they reached the
+	// threshold.
+	allowedAbove := (1 - q) * float64(samples)
+	certainMiss := float64(latency.CertainlyAbove(c.Threshold.Value)) > allowedAbove
+	if c.Outcome == Failed && latency.Unfinished > 0 && !certainMiss {
+		c.setInconclusive(Unfinished)
 	}
 }
 
-// violating returns the readings that miss the threshold on their own, or all if none does.
+// decideWithFewSamples makes the outcome of a quantile with too few samples inconclusive, except in two
+// cases:
+//
+//   - A quiet stream group passes if all its operations passed, and all groups together have enough samples.
+//   - A miss stands if the confidence interval of the fraction of slow operations lies above the allowed
+//     fraction.
+func (c *check) decideWithFewSamples(latency *measure.Distribution) {
+	t := c.Threshold
+	q := t.Stat.Quantile
+	quietGroup := !c.Metric().Is(metrics.PerServer) && c.allSubjects.Merged().Count() >= measure.MinSamples(q)
+	allPassed := latency.Lost() == 0 && t.Passes(latency.Max())
+	if quietGroup && allPassed {
+		return
+	}
+	allowedFraction := 1 - q
+	if c.Outcome == Passed || latency.FractionAbove(t.Value).Low <= allowedFraction {
+		c.setInconclusive(TooFewSamples)
+	}
+}
+
+// violating returns the readings that miss the threshold on their own, or all readings if none does.
 func (c *check) violating() (violating measure.Readings) {
 	for i, r := range c.Readings {
-		if lost := r.Latency != nil && r.Latency.Lost() > 0; lost || !c.Threshold.Passes(c.values[i]) {
+		hasLost := r.Latency != nil && r.Latency.Lost() > 0
+		if hasLost || !c.Threshold.Passes(c.values[i]) {
 			violating = append(violating, r)
 		}
 	}
@@ -283,31 +349,42 @@ func (c *check) violating() (violating measure.Readings) {
 	return violating
 }
 
-// requireEvidence makes a value within the bound inconclusive if it may not show the worst.
+// requireEvidence makes a pass inconclusive if the measurements may have missed the worst case.
 func (c *check) requireEvidence() {
+	warmCache := slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() })
+
+	// A stream group need not publish in every round, and a derived metric has no rounds of its own.
+	aboutGroup := c.Subject != "" && !c.Metric().Is(metrics.PerServer)
+	needsEveryRound := !aboutGroup && !c.Metric().Is(metrics.Derived)
 	rounds := roundsMeasured(c.run, c.run.StepOf(c.Metric()))
-	quietGroup := c.Subject != "" && !c.Metric().Is(metrics.PerServer) // it need not publish in every round
-	longestStall := c.Metric() == metrics.IOStall && c.Threshold.Stat.Name == profiles.StatMax
+
+	aboutLongestStall := c.Metric() == metrics.IOStall && c.Threshold.Stat.Name == profiles.StatMax
 	switch {
-	case slices.ContainsFunc(c.Readings, func(r measure.Reading) bool { return !r.System.Cache.Cold() }):
-		c.Outcome, c.Reason = Inconclusive, WarmCache
-	case len(c.Readings) < rounds && !quietGroup && !c.Metric().Is(metrics.Derived):
-		c.Outcome, c.Reason, c.Bound = Inconclusive, MissingRounds, float64(rounds)
-	case longestStall && c.run.HasIncident(results.Stalled):
-		c.Outcome, c.Reason = Inconclusive, Hung
+	case warmCache:
+		c.setInconclusive(WarmCache)
+	case needsEveryRound && len(c.Readings) < rounds:
+		c.setInconclusive(MissingRounds)
+		c.Bound = float64(rounds)
+	case aboutLongestStall && c.run.HasIncident(results.Stalled):
+		c.setInconclusive(Hung)
 	}
 }
 
-// roundsMeasured returns the most rounds in which a step measured any one thing. A metric may be missing
-// from some, such as WriteFullState after an aborted election storm.
+// roundsMeasured returns the number of rounds that a step completed: the highest number of measurements of
+// any one metric and subject. Other metrics may be missing from some rounds, such as WriteFullState after an
+// aborted election storm.
 func roundsMeasured(run *results.Run, step results.Step) (most int) {
-	counts := map[[2]string]int{}
+	type series struct {
+		metric  metrics.Metric
+		subject string
+	}
+	counts := map[series]int{}
 	for _, r := range run.Rounds {
 		if r.Step != step.Name {
 			continue
 		}
 		for _, m := range r.Measurements {
-			key := [2]string{string(m.Metric), m.Subject}
+			key := series{m.Metric, m.Subject}
 			counts[key]++
 			most = max(most, counts[key])
 		}
@@ -327,11 +404,7 @@ func (c *check) findCause() cause.Cause {
 		}
 		return cause.Cause{Name: cause.Unknown}
 	}
-	if StartupOf(c.run, c.Metric()).CPUBound() && missed.Rounds().CPULost() < measure.CPUContentionHigh {
-		return cause.Cause{Name: cause.CPUSpeed}
-	}
-	streamCPUBound := c.AboutClients() && cachedLoadsSaturate(c.run, missed)
-	if streamCPUBound && missed.Rounds().CPULost() < measure.CPUContentionHigh {
+	if c.cpusTooSlow(missed) {
 		return cause.Cause{Name: cause.CPUSpeed}
 	}
 	found := c.causeOf(missed)
@@ -347,18 +420,35 @@ func (c *check) findCause() cause.Cause {
 	return found
 }
 
-// causeOf returns the cause that the system's statistics show during some readings.
+// cpusTooSlow reports whether CPU-bound work, without CPU contention, explains the readings behind a miss.
+func (c *check) cpusTooSlow(missed measure.Readings) bool {
+	startupCPUBound := StartupOf(c.run, c.Metric()).CPUBound()
+	streamCPUBound := c.AboutClients() && cachedLoadsSaturate(c.run, missed)
+	cpuBound := startupCPUBound || streamCPUBound
+	return cpuBound && missed.Rounds().CPULost() < measure.CPUContentionHigh
+}
+
+// causeOf returns the cause that the system's statistics show during the readings.
 func (c *check) causeOf(readings measure.Readings) cause.Cause {
-	t, in := c.Threshold, causeCase(c.run, readings)
+	t := c.Threshold
+	isTime := t.BaseUnit() == units.Seconds
+
+	// Start-ups and block loads are also measured with a warm page cache, which shows the CPUs' part in them.
 	startup := StartupOf(c.run, c.Metric())
-	in.CPURuledOut = startup.Seconds > 0 && !startup.CPUBound()
-	in.CPURuledOut = in.CPURuledOut || waitsForBlocks(c.run, readings)
-	in.UnderLoad = c.run.StepOf(c.Metric()).UnderLoad() && c.Metric() != metrics.IOStall && t.BaseUnit() == units.Seconds
-	in.Max, in.Shortfall = t.Stat.Name == profiles.StatMax, c.AboutCapacity() || in.CPURuledOut
-	if t.BaseUnit() == units.Seconds && !in.Shortfall {
-		if in.Bound, in.Seconds = t.Value, t.Value; c.Value != nil {
-			in.Seconds = max(*c.Value, t.Value)
+	startupIOBound := startup.Seconds > 0 && !startup.CPUBound()
+	ioBound := startupIOBound || waitsForBlocks(c.run, readings)
+
+	miss := causeCase(c.run, readings)
+	miss.CPURuledOut = ioBound
+	miss.Shortfall = c.AboutCapacity() || ioBound
+	miss.UnderLoad = isTime && c.Metric() != metrics.IOStall && c.run.StepOf(c.Metric()).UnderLoad()
+	miss.Max = t.Stat.Name == profiles.StatMax
+	if isTime && !miss.Shortfall {
+		miss.Bound = t.Value
+		miss.Seconds = t.Value // the least that a miss can be, even if the value is unknown or a lower bound
+		if c.Value != nil {
+			miss.Seconds = max(*c.Value, t.Value)
 		}
 	}
-	return cause.Find(in)
+	return cause.Find(miss)
 }

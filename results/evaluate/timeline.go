@@ -1,8 +1,6 @@
 package evaluate
 
 import (
-	"slices"
-
 	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/results"
@@ -19,51 +17,64 @@ type Interval struct {
 // intervalWidths are the preferred widths of an interval, in seconds.
 var intervalWidths = []float64{1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600, 900, 1800, 3600}
 
-// Timeline divides a run into at most the given number of intervals. Each spans two rounds of the most
-// frequent step, so that none is empty.
+// Timeline divides a run into about maxIntervals intervals of equal width, or fewer. It returns nil if no
+// step has a measured round.
 func Timeline(run *results.Run, maxIntervals int) (intervals []Interval) {
-	rounds, last := 0, 0.0 // when the last round began
+	mostRounds := 0
 	for _, step := range run.Steps {
-		rounds = max(rounds, roundsMeasured(run, step))
+		mostRounds = max(mostRounds, roundsMeasured(run, step))
 	}
-	for _, r := range run.Rounds {
-		last = max(last, run.Since(r.Start))
-	}
-	if rounds == 0 {
+	if mostRounds == 0 {
 		return nil
 	}
-	width := max(last/float64(maxIntervals), 2*last/float64(rounds))
-	if i := slices.IndexFunc(intervalWidths, func(w float64) bool { return w >= width }); i >= 0 {
-		width = intervalWidths[i]
+	lastStart := 0.0 // of any round, in seconds since the start of the run
+	for _, r := range run.Rounds {
+		lastStart = max(lastStart, run.Since(r.Start))
 	}
-	for at := 0.0; at <= last; at += width {
+
+	// Each interval spans at least two rounds of the most frequent step, so that no interval is empty.
+	twoRounds := 2 * lastStart / float64(mostRounds)
+	width := preferredWidth(max(lastStart/float64(maxIntervals), twoRounds))
+	for at := 0.0; at <= lastStart; at += width {
 		from := run.Started.Add(units.FromSeconds(at))
-		part := run.Rounds.Between(from, from.Add(units.FromSeconds(width)))
-		intervals = append(intervals, Interval{At: at, Rounds: part, Stalled: StalledShare(part)})
+		rounds := run.Rounds.Between(from, from.Add(units.FromSeconds(width)))
+		intervals = append(intervals, Interval{At: at, Rounds: rounds, Stalled: StalledShare(rounds)})
 	}
 	return intervals
 }
 
-// StalledShare returns the share of the measured time in which operations stalled, 0 to 1.
+// preferredWidth rounds seconds up to one of intervalWidths. It returns a longer time unchanged.
+func preferredWidth(seconds float64) float64 {
+	for _, width := range intervalWidths {
+		if width >= seconds {
+			return width
+		}
+	}
+	return seconds
+}
+
+// StalledShare returns the share of the measured time in which operations stalled, 0 to 1. Metrics with the
+// trait metrics.Batch are slow by design and do not count.
 func StalledShare(rounds measure.Rounds) float64 {
-	stalled, measured := 0.0, 0.0
+	var stalledSeconds, measuredSeconds float64
 	for _, r := range rounds {
 		var stalls []measure.Stall
-		counts := false
+		canStall := false
 		for _, m := range r.Measurements {
 			if m.Latency != nil && !m.Metric.Is(metrics.Batch) {
-				stalls, counts = append(stalls, m.Latency.Stalls...), true
+				stalls = append(stalls, m.Latency.Stalls...)
+				canStall = true
 			}
 		}
-		if counts {
-			measured += r.Elapsed
+		if canStall {
+			measuredSeconds += r.Elapsed
 		}
 		for _, s := range measure.MergeStalls(stalls) {
-			stalled += s.Seconds
+			stalledSeconds += s.Seconds
 		}
 	}
-	if measured <= 0 {
+	if measuredSeconds <= 0 {
 		return 0
 	}
-	return min(1, stalled/measured)
+	return min(1, stalledSeconds/measuredSeconds)
 }
