@@ -3,6 +3,9 @@ package measure
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"storebench/internal/units"
 )
 
 // Stall is an operation that took at least StallSeconds.
@@ -57,3 +60,31 @@ func (s Stall) clippedToRound() Stall {
 
 // begin returns when the stall started, in seconds since the start of the round.
 func (s Stall) begin() float64 { return max(0, s.At-s.Seconds) }
+
+// StallPeriod is an interval throughout which at least one operation was stalled.
+type StallPeriod struct {
+	Begin   time.Time
+	Seconds float64
+}
+
+// Overlaps reports whether a stall lasted into the round, or began in it.
+func (r *Round) Overlaps(s StallPeriod) bool {
+	roundEnd := r.Start.Add(units.FromSeconds(r.Elapsed))
+	stallEnd := s.Begin.Add(units.FromSeconds(s.Seconds))
+	return s.Begin.Before(roundEnd) && stallEnd.After(r.Start)
+}
+
+// Stalls returns the stall periods, longest first.
+func (readings Readings) Stalls() (periods []StallPeriod) {
+	for _, r := range readings {
+		if r.Latency == nil {
+			continue
+		}
+		for _, s := range MergeStalls(r.Latency.Stalls) {
+			begin := r.Start.Add(units.FromSeconds(s.begin()))
+			periods = append(periods, StallPeriod{Begin: begin, Seconds: s.Seconds})
+		}
+	}
+	slices.SortStableFunc(periods, func(a, b StallPeriod) int { return cmp.Compare(b.Seconds, a.Seconds) })
+	return periods
+}

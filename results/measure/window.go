@@ -74,21 +74,3 @@ func (g windowGrid) add(at float64, s slice) {
 	sum.last = max(sum.last, at)
 	sum.merge(s)
 }
-
-// quantile returns the middle of the q-quantile's bucket in seconds, or the exact maximum if the quantile is
-// the slowest operation. It returns 0 if s has no operations.
-func (s slice) quantile(q float64) float64 {
-	rank := int64(math.Ceil(q * float64(s.count)))
-	if rank > 0 && rank == s.count {
-		return seconds(s.max)
-	}
-	var seen int64
-	for _, b := range s.buckets {
-		seen += b.count
-		if seen >= rank {
-			middle := (coarseFloor(b.index) + coarseFloor(b.index+1)) / 2
-			return seconds(min(middle, s.max))
-		}
-	}
-	return 0
-}
