@@ -1,12 +1,8 @@
 package evaluate
 
 import (
-	"storebench/internal/metrics"
-	"storebench/internal/units"
-	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/cause"
-	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -61,25 +57,6 @@ func Incidents(run *results.Run, incidents []results.Incident) (findings []Findi
 	return findings
 }
 
-// incidentCause returns the cause of a hang or an I/O error.
-func incidentCause(run *results.Run, in results.Incident) cause.Cause {
-	if in.Frozen {
-		return cause.Cause{Name: cause.Blocked}
-	}
-	c := causeCase(run, nil)
-	if in.Kind == results.Stalled { // any round before a hang may show a throttle
-		for i := range run.Rounds {
-			c.Readings = append(c.Readings, measure.Reading{Round: &run.Rounds[i]})
-		}
-	}
-	return cause.OfIncident(c)
-}
-
-// causeCase returns the input of cause.Find for some readings.
-func causeCase(run *results.Run, readings measure.Readings) cause.Case {
-	return cause.Case{Volume: run.Volume, Limits: run.Host.Limits, Readings: readings}
-}
-
 // durability fails a volume that is known to lose synced data, and warns of an unsupported mount.
 func durability(run *results.Run) []Finding {
 	f := Finding{Rule: RuleDurable, Outcome: Failed, Cause: &cause.Cause{Name: cause.FileSystem}}
@@ -92,48 +69,4 @@ func durability(run *results.Run) []Finding {
 		return []Finding{f}
 	}
 	return nil
-}
-
-// freeSpace fails a volume that has too little free space for the stored data. The Value of the finding is
-// the available bytes, and Bound is the required bytes.
-func freeSpace(run *results.Run) []Finding {
-	required, available := Space(run)
-	if run.Volume.SizeBytes == 0 || required <= available {
-		return nil
-	}
-	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
-}
-
-// fileStoreLimit warns if the streams outgrow the server's max_file_store. This is a fault of the
-// configuration, so the volume does not fail. The Value of the finding is the setting, and Bound is the bytes
-// that the streams need.
-func fileStoreLimit(run *results.Run) []Finding {
-	w := run.Workload
-	needed, available := Space(run)
-	if w.Server.MaxFileStore == 0 && needed <= available {
-		// The default is a share of the free space. The stored data fits into that share, but the max_bytes
-		// of the streams may reserve more.
-		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)
-	}
-	if !w.OutgrowsFileStore() {
-		return nil
-	}
-	limit := float64(w.Server.MaxFileStore)
-	required := float64(w.FileStoreUse().Required())
-	return []Finding{{Rule: RuleFileStore, Outcome: Warned, Value: &limit, Bound: required}}
-}
-
-// blameThinPool names the thin pool as the cause of hangs, stalls, I/O errors and ENOSPC. A full
-// pool blocks writes for 60 s by default and then fails them (lvmthin(7)), while its volumes still
-// show free space.
-func blameThinPool(v system.Volume, findings []Finding) {
-	if v.ThinPool == nil {
-		return
-	}
-	for i, f := range findings {
-		stalled := f.Metric() == metrics.IOStall && f.Outcome == Failed
-		if stalled || f.IsIncident(results.Stalled, results.VolumeError, results.Full) {
-			findings[i].Cause = &cause.Cause{Name: cause.ThinPool}
-		}
-	}
 }

@@ -1,0 +1,115 @@
+package evaluate
+
+import (
+	"cmp"
+	"slices"
+
+	"storebench/internal/metrics"
+	"storebench/results"
+	"storebench/results/measure"
+)
+
+// Capacity is a rate that the volume delivers.
+type Capacity struct {
+	Metric metrics.Metric `json:"metric"`
+	// Value is the rate of the median round, or 0 if no round measured the rate.
+	Value float64 `json:"value"`
+	// AtLeast reports that Value is a lower bound, because the load generator or its CPUs limited the rate.
+	AtLeast bool `json:"at_least,omitempty"`
+	// DroppedFrom is set if the last two rounds were far below the median round. DroppedFrom is then the rate
+	// of the median round, and Value is the higher rate of the last two rounds.
+	DroppedFrom float64 `json:"dropped_from,omitempty"`
+	// Readings are the readings that Value comes from.
+	Readings measure.Readings `json:"-"`
+}
+
+// CapacityOf returns the capacity that the rounds of a metric show.
+func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
+	readings := rec.Rounds.Readings(metric).Where(func(r measure.Reading) bool { return r.Value != nil })
+	return capacityOf(rec, metric, readings, func(r measure.Reading) float64 { return *r.Value })
+}
+
+// capacityOf is like CapacityOf, but for the given readings and any rate that can be computed from a reading.
+func capacityOf(
+	rec *results.Recording, metric metrics.Metric, readings measure.Readings, rate func(measure.Reading) float64,
+) Capacity {
+	c := Capacity{Metric: metric, Readings: withoutStalls(rec, readings)}
+	if len(c.Readings) == 0 {
+		plannedRounds := max(1, rec.StepOf(metric).Rounds)
+		if len(readings) < plannedRounds {
+			return c
+		}
+		// All planned rounds overlapped a stall, so stalling is the volume's normal state. The best round
+		// counts.
+		best := slices.MaxFunc(readings, func(a, b measure.Reading) int { return cmp.Compare(rate(a), rate(b)) })
+		c.Readings = measure.Readings{best}
+	}
+
+	var rates []float64
+	for _, r := range c.Readings {
+		rates = append(rates, rate(r))
+	}
+	c.Value = measure.Median(rates)
+	lastTwo := rates[max(0, len(rates)-2):]
+	if recent := slices.Max(lastTwo); recent < c.Value/minSlowdown {
+		c.DroppedFrom = c.Value
+		c.Value = recent
+	}
+
+	for i, r := range c.Readings {
+		generatorLimited := r.AtLeast || r.System.CPULimited()
+		affectsValue := rates[i] <= c.Value // a round above Value could be faster still without changing it
+		if generatorLimited && affectsValue {
+			c.AtLeast = true
+		}
+	}
+	return c
+}
+
+// withoutStalls drops the readings whose round overlaps an I/O stall, because such a round measures the stall
+// and not the capacity.
+func withoutStalls(rec *results.Recording, readings measure.Readings) measure.Readings {
+	stalls := rec.Rounds.Readings(metrics.IOStall).Stalls()
+	return readings.Where(func(r measure.Reading) bool { return !slices.ContainsFunc(stalls, r.Overlaps) })
+}
+
+// Use is a demand and the capacity that serves it, both in the unit of the capacity's metric.
+type Use struct {
+	Demand   float64  `json:"demand"`
+	Capacity Capacity `json:"capacity"`
+}
+
+// Share returns the demand divided by the capacity.
+func (u Use) Share() float64 { return u.Demand / u.Capacity.Value }
+
+// TotalShare returns the sum of the shares. This assumes that a volume serves reads and writes in turn, as a
+// volume with a single limit for both does.
+func TotalShare(uses []Use) (share float64) {
+	for _, u := range uses {
+		share += u.Share()
+	}
+	return share
+}
+
+// Uses returns the terms of a metric with the trait metrics.Share: the uses whose shares add up to its value.
+// It returns nil if a capacity was not measured.
+func Uses(run *results.Run, d Demand, share metrics.Metric) (uses []Use) {
+	rec := &run.Recording
+	switch share {
+	case metrics.IOPSShare:
+		uses = []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, metrics.WriteIOPS)}}
+	case metrics.ThroughputShare:
+		uses = []Use{{d.WriteThroughput, CapacityOf(rec, metrics.WriteThroughput)}}
+		if sequential := d.ReadThroughput - d.RandomReads; sequential > 0 {
+			uses = append(uses, Use{sequential, CapacityOf(rec, metrics.ReadThroughput)})
+		}
+	case metrics.TotalThroughputShare:
+		if reads := RandomReadsOf(run); reads != nil {
+			uses = reads.uses()
+		}
+	}
+	if slices.ContainsFunc(uses, func(u Use) bool { return len(u.Capacity.Readings) == 0 }) {
+		return nil
+	}
+	return uses
+}

@@ -1,0 +1,51 @@
+package evaluate
+
+import (
+	"storebench/internal/units"
+	"storebench/profiles/workload"
+	"storebench/results"
+)
+
+// Space returns the bytes that the workload's store requires, and the bytes that the volume has available for
+// the store. required is 0 if the size of the store is unknown.
+func Space(run *results.Run) (required, available float64) {
+	required = run.Workload.Demand().Space
+	available = float64(run.Volume.AvailableBytes)
+	if run.LiveData {
+		// The volume already holds the store or a part of it, so used space counts up to the size of the
+		// store.
+		storeSize := required * workload.StoreShare
+		used := float64(run.Volume.SizeBytes) - available
+		available += min(storeSize, used)
+	}
+	return required, available
+}
+
+// freeSpace fails a volume that has too little free space for the stored data. The Value of the finding is
+// the available bytes, and Bound is the required bytes.
+func freeSpace(run *results.Run) []Finding {
+	required, available := Space(run)
+	if run.Volume.SizeBytes == 0 || required <= available {
+		return nil
+	}
+	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
+}
+
+// fileStoreLimit warns if the streams outgrow the server's max_file_store. This is a fault of the
+// configuration, so the volume does not fail. The Value of the finding is the setting, and Bound is the bytes
+// that the streams need.
+func fileStoreLimit(run *results.Run) []Finding {
+	w := run.Workload
+	needed, available := Space(run)
+	if w.Server.MaxFileStore == 0 && needed <= available {
+		// The default is a share of the free space. The stored data fits into that share, but the max_bytes
+		// of the streams may reserve more.
+		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)
+	}
+	if !w.OutgrowsFileStore() {
+		return nil
+	}
+	limit := float64(w.Server.MaxFileStore)
+	required := float64(w.FileStoreUse().Required())
+	return []Finding{{Rule: RuleFileStore, Outcome: Warned, Value: &limit, Bound: required}}
+}
