@@ -107,7 +107,7 @@ func TestEveryProblemMarksARow(t *testing.T) {
 		}
 		problems[name] = f
 	}
-	for _, kind := range constantsOf(t, "../run.go", "IncidentKind") {
+	for _, kind := range constantsOf(t, "../incident.go", "IncidentKind") {
 		incident := &results.Incident{Kind: results.IncidentKind(kind)}
 		problems[kind] = evaluate.Finding{Rule: evaluate.RuleIncident, Incident: incident}
 	}
