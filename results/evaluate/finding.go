@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"cmp"
+	"encoding/json"
 	"math"
 	"slices"
 
@@ -24,11 +25,10 @@ type Finding struct {
 	Threshold *profiles.Threshold `json:"threshold,omitempty"`
 	// Subject is the stream group or the server that the finding is about; see measure.Measurement.
 	Subject string `json:"subject,omitempty"`
-	// Value is what was observed, in the base unit; nil if that is unknown. AtLeast reports that it is a
-	// lower bound, because operations timed out or the load generator limited a rate. For a share, it
-	// reports that the capacity is one, so that Value is an upper bound.
-	Value   *float64 `json:"value,omitempty"`
-	AtLeast bool     `json:"at_least,omitempty"`
+	// Value is what was observed, in the base unit; nil if that is unknown.
+	Value *float64 `json:"value,omitempty"`
+	// ValueKind specifies whether Value is exact, or only a bound on the true value.
+	ValueKind ValueKind `json:"at_least,omitempty"`
 	// Bound is what a rule about the run compared Value with; see the reasons.
 	Bound float64      `json:"bound,omitempty"`
 	Cause *cause.Cause `json:"cause,omitempty"`
@@ -41,6 +41,23 @@ type Finding struct {
 	// Readings are the readings that a threshold was evaluated on, and Missed are the readings behind a miss.
 	Readings, Missed measure.Readings `json:"-"`
 }
+
+// ValueKind is the relation of an observed value to the true value.
+type ValueKind int
+
+// The kinds of values.
+const (
+	Exact ValueKind = iota
+	// LowerBound means that the true value may be higher: operations timed out, or the load generator limited
+	// a rate.
+	LowerBound
+	// UpperBound means that the true value may be lower: the value is a share, and its capacity is a lower
+	// bound.
+	UpperBound
+)
+
+// MarshalJSON encodes k as the boolean "at_least" of the JSON reports, which is true for both kinds of bound.
+func (k ValueKind) MarshalJSON() ([]byte, error) { return json.Marshal(k != Exact) }
 
 // Rule identifies what a finding checked.
 type Rule string
@@ -194,13 +211,12 @@ func (f Finding) Margin() (factor float64, ok bool) {
 		return math.Inf(1), false
 	}
 	value := *f.Value
-	isLowerBound := f.AtLeast && !f.Metric().Is(metrics.Share)
 	switch {
 	case value <= 0 || t.Value <= 0:
 		return math.Inf(1), false
 	case t.Op.HigherIsBetter():
 		return value / t.Value, true
-	case isLowerBound && value <= t.Value: // the true value may be on either side of the threshold
+	case f.ValueKind == LowerBound && value <= t.Value: // the true value may be on either side of the threshold
 		return math.Inf(1), false
 	}
 	return t.Value / value, true

@@ -168,7 +168,7 @@ func metricHeadroom(run *results.Run, resource metrics.Metric, findings []Findin
 			h.Required = t.Value
 			h.Measured = value
 			h.Unit = t.BaseUnit()
-			h.AtLeast = f.AtLeast
+			h.AtLeast = f.ValueKind != Exact
 		}
 		canFail := t.Level == profiles.LevelFail && measure.Finite(ratio) != nil
 		lowestSoFar := h.Limit == 0 || ratio < h.Limit

@@ -86,7 +86,7 @@ func withholdWarmup(findings []Finding) {
 		if f.Metric() == metrics.WarmupWait && f.Outcome == Passed {
 			f.Outcome = Undecided
 			f.Reason = Saturated
-			f.AtLeast = true
+			f.ValueKind = LowerBound
 		}
 	}
 }

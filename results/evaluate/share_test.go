@@ -1,6 +1,7 @@
 package evaluate_test
 
 import (
+	"encoding/json"
 	"math"
 	"testing"
 	"time"
@@ -123,6 +124,32 @@ func TestCauseOfStartup(t *testing.T) {
 		runtest.AddStep(run, "startup", round)
 		if f := evaluate.Run(run).Findings[0]; f.Outcome != tt.outcome || f.Cause.Name != tt.cause {
 			t.Errorf("%s: %s because of %s, want %s because of %s", name, f.Outcome, f.Cause.Name, tt.outcome, tt.cause)
+		}
+	}
+}
+
+// A capacity that the load generator limited makes the share an upper bound, which JSON calls at_least.
+func TestShareOfLimitedCapacity(t *testing.T) {
+	for limited, want := range map[bool]evaluate.ValueKind{false: evaluate.Exact, true: evaluate.UpperBound} {
+		capacity := measure.Value(metrics.WriteIOPS, 1000)
+		capacity.AtLeast = limited
+		run := runtest.Empty(t, "iops_share < 60%")
+		runtest.AddDemand(run, runtest.Demand{IOPS: 100})
+		runtest.AddStep(run, "iops", runtest.Round(capacity))
+		f := evaluate.Run(run).Findings[0]
+
+		data, err := json.Marshal(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var encoded struct {
+			AtLeast bool `json:"at_least"`
+		}
+		if err := json.Unmarshal(data, &encoded); err != nil {
+			t.Fatal(err)
+		}
+		if f.ValueKind != want || encoded.AtLeast != limited {
+			t.Errorf("limited %v: value kind %v in %s, want %v", limited, f.ValueKind, data, want)
 		}
 	}
 }

@@ -257,7 +257,12 @@ func (c *check) setMissing() {
 // bound. A miss with a lower bound becomes inconclusive, unless the readings behind the miss show that the
 // volume was the limit.
 func (c *check) applyCapacityCaveats(capacity Capacity, missed measure.Readings) {
-	c.AtLeast = capacity.AtLeast
+	switch {
+	case capacity.AtLeast && c.Metric().Is(metrics.Share):
+		c.ValueKind = UpperBound // a share is the demand divided by the capacity
+	case capacity.AtLeast:
+		c.ValueKind = LowerBound
+	}
 	if capacity.DroppedFrom > 0 {
 		c.Reason = RateDropped
 		c.Bound = capacity.DroppedFrom
@@ -280,7 +285,9 @@ func (c *check) comparePooled(latency *measure.Distribution) {
 
 	hasFailed := latency.Failed+latency.Missed+latency.Clamped > 0
 	hasUnfinished := latency.Unfinished > 0
-	c.AtLeast = hasFailed || hasUnfinished
+	if hasFailed || hasUnfinished {
+		c.ValueKind = LowerBound
+	}
 	switch {
 	case hasFailed:
 		c.Outcome = Failed
@@ -298,7 +305,7 @@ func (c *check) compareQuantile(latency *measure.Distribution) {
 	c.compareValue(value)
 	if amongLost {
 		c.Outcome = Failed
-		c.AtLeast = true
+		c.ValueKind = LowerBound
 	}
 
 	samples := latency.Count() + latency.Lost()

@@ -114,9 +114,13 @@ func TestOneValueOneBound(t *testing.T) {
 		t.Run(tt.threshold+" "+tt.name, func(t *testing.T) {
 			v := Run(thresholdRun(t, tt.threshold, tt.rounds))
 			f := v.Findings[0]
-			if f.Outcome != tt.outcome || f.Reason != tt.reason || f.AtLeast != tt.atLeast {
-				t.Errorf("%v (%s), at least %v; want %v (%s), at least %v",
-					f.Outcome, f.Reason, f.AtLeast, tt.outcome, tt.reason, tt.atLeast)
+			kind := Exact
+			if tt.atLeast {
+				kind = LowerBound
+			}
+			if f.Outcome != tt.outcome || f.Reason != tt.reason || f.ValueKind != kind {
+				t.Errorf("%v (%s), value kind %v; want %v (%s), value kind %v",
+					f.Outcome, f.Reason, f.ValueKind, tt.outcome, tt.reason, kind)
 			}
 			if tt.observed > 0 && math.Abs(*f.Value/tt.observed-1) > .01 {
 				t.Errorf("observed %v, want %v", *f.Value, tt.observed)

@@ -203,9 +203,9 @@ func formatObserved(f evaluate.Finding) string {
 	}
 	value := formatMetric(f.Metric(), *f.Value, f.Threshold.BaseUnit())
 	switch {
-	case f.AtLeast && f.Metric().Is(metrics.Share):
+	case f.ValueKind == evaluate.UpperBound:
 		return "at most " + value
-	case f.AtLeast, f.Reason == evaluate.Hung:
+	case f.ValueKind == evaluate.LowerBound, f.Reason == evaluate.Hung:
 		return "> " + value
 	}
 	return value

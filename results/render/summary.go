@@ -147,7 +147,7 @@ func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
 			continue
 		}
 		t := thresholdJSON{
-			ID: f.ID(), Subject: f.Subject, Outcome: f.Outcome, Value: f.Value, AtLeast: f.AtLeast,
+			ID: f.ID(), Subject: f.Subject, Outcome: f.Outcome, Value: f.Value, AtLeast: f.ValueKind != evaluate.Exact,
 			Unit: f.Threshold.BaseUnit(), Op: f.Threshold.Op, Uses: f.Uses,
 		}
 		if f.Cause != nil {
