@@ -67,6 +67,7 @@ func divertGets(t *testing.T, status string) monitor.Login {
 
 // Gets that return no message never pass, even beside a group whose gets do.
 func TestGetsWithoutMessages(t *testing.T) {
+	t.Parallel()
 	for status, want := range map[string]evaluate.Outcome{"404": evaluate.NotMeasured, "500": evaluate.Failed, "": evaluate.Failed} {
 		t.Run(cmp.Or(status, "timeout"), func(t *testing.T) {
 			t.Parallel()
@@ -90,6 +91,7 @@ func TestGetsWithoutMessages(t *testing.T) {
 	}
 }
 
+// This test does not run beside the others, whose CPU use could slow the acks and stop the load first.
 func TestLiveLoadStopsForGets(t *testing.T) {
 	for status, want := range map[string]string{"500": "the response has no message: 500", "": "one took over 1s"} {
 		t.Run(cmp.Or(status, "timeout"), func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,11 +86,22 @@ accounts {
 // confirmed is the footprint that a single server requires.
 const confirmed units.Size = 4 << 20
 
+var loadDefaultProfile = sync.OnceValues(func() (*profiles.Profile, error) { return profiles.Load(profiles.Default) })
+
+// defaultProfile returns a copy of the default profile, whose workload the caller may change.
+func defaultProfile(t *testing.T) *profiles.Profile {
+	t.Helper()
+	shared, err := loadDefaultProfile()
+	must(t, err)
+	profile := *shared
+	profile.Workload = shared.Workload.Clone()
+	return &profile
+}
+
 // request returns a request for two R1 streams.
 func request(t *testing.T) engine.Request {
 	t.Helper()
-	profile, err := profiles.Load(profiles.Default)
-	must(t, err)
+	profile := defaultProfile(t)
 	g := &profile.Workload.Streams[0]
 	g.Rate, g.Count, g.Consumers[0].Count, g.Replicas = 100, 2, 4, 1
 	quiet := runner.Runner{Observe: func(runner.Progress) {}}
@@ -107,8 +119,7 @@ func mustCheck(t *testing.T, req engine.Request) *check {
 // defaultRequest returns a request for the default profile, with the given groups if there are any.
 func defaultRequest(t *testing.T, groups ...workload.StreamGroup) engine.Request {
 	t.Helper()
-	profile, err := profiles.Load(profiles.Default)
-	must(t, err)
+	profile := defaultProfile(t)
 	if len(groups) > 0 {
 		profile.Workload.Streams = groups
 	}
@@ -297,6 +308,7 @@ func TestCheckWithUnusualLimits(t *testing.T) {
 
 // A server's error ends the load, and is the cause in the summary, in the JSON and of every miss.
 func TestServerErrorIsTheCause(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name   string
 		change func(context.Context, monitor.Login, jetstream.Stream) error
@@ -335,7 +347,8 @@ func TestServerErrorIsTheCause(t *testing.T) {
 				if p.Step != "workload" {
 					return
 				}
-				if seconds++; seconds == 3 { // after the warm-up
+				seconds++
+				if seconds == 3 { // after the warm-up
 					s, err := js.Stream(t.Context(), slices.Min(streamNames(t, js)))
 					if err := cmp.Or(err, tt.change(t.Context(), login, s)); err != nil {
 						t.Error(err)
@@ -397,7 +410,8 @@ func TestGuardStorage(t *testing.T) {
 		if behind > 0 {
 			c.streams[0].degraded = time.Now().Add(-behind)
 		}
-		if c.guardStorage(ctx, false); ctx.Err() != nil != stops {
+		c.guardStorage(ctx, false)
+		if stopped := ctx.Err() != nil; stopped != stops {
 			t.Errorf("behind for %v: stopped with %v", behind, context.Cause(ctx))
 		}
 		abort(nil)
@@ -530,6 +544,7 @@ func TestLostConnectionIsNoListener(t *testing.T) {
 // A stream of the user that would store the messages of a check, their deliveries or the advisories gets none, in the
 // same JetStream domain or behind a leaf node.
 func TestCheckRefusesListeners(t *testing.T) {
+	t.Parallel()
 	for _, config := range []jetstream.StreamConfig{
 		{Subjects: []string{"storebench.>"}},
 		{Subjects: []string{"*.*.*.*"}, NoAck: true},
@@ -645,7 +660,8 @@ func TestCheckWithSeveralGroups(t *testing.T) {
 				evaluated = append(evaluated, f.Subject)
 			}
 		}
-		if slices.Sort(evaluated); !slices.Equal(evaluated, publishing) {
+		slices.Sort(evaluated)
+		if !slices.Equal(evaluated, publishing) {
 			t.Errorf("%s was evaluated for %q, want %q", metric, evaluated, publishing)
 		}
 	}
@@ -707,7 +723,8 @@ func TestCleanKeepsCheckWithIdleGroup(t *testing.T) {
 	req.Observe = func(p runner.Progress) {
 		if p.Step == "workload" && ctx.Err() == nil {
 			removed, active, err := Clean(ctx, login)
-			if kept = len(active); len(removed) > 0 || err != nil {
+			kept = len(active)
+			if len(removed) > 0 || err != nil {
 				t.Errorf("removed %v, error %v", removed, err)
 			}
 			interrupt()
