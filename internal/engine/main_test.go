@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,15 +37,36 @@ func wantUsageError(t *testing.T, err error, want string) {
 	}
 }
 
+// parsedProfiles has the results of loadProfile, by its arguments.
+var parsedProfiles sync.Map
+
+// loadProfile returns a copy of a built-in profile, extended by the given text. It parses each profile only once.
+func loadProfile(t *testing.T, name, extension string) *profiles.Profile {
+	t.Helper()
+	key := [2]string{name, extension}
+	parsed, found := parsedProfiles.Load(key)
+	if !found {
+		var err error
+		if extension == "" {
+			parsed, err = profiles.Load(name)
+		} else {
+			parsed, err = profiles.Parse("mine.yaml", []byte("name: mine\nextends: "+name+"\n"+extension))
+		}
+		must(t, err)
+		parsedProfiles.Store(key, parsed)
+	}
+	p := *parsed.(*profiles.Profile)
+	p.Workload = p.Workload.Clone()
+	p.Steps = slices.Clone(p.Steps)
+	p.Thresholds = slices.Clone(p.Thresholds)
+	return &p
+}
+
 // newRequest returns a request for a built-in profile, with the further lines of a file that extends it.
 func newRequest(t *testing.T, name string, lines ...string) Request {
 	t.Helper()
-	p, err := profiles.Load(name)
-	if len(lines) > 0 {
-		p, err = profiles.Parse("mine.yaml", []byte("name: mine\nextends: "+name+"\n"+strings.Join(lines, "\n")))
-	}
-	must(t, err)
-	_, err = ResolveServer(&p.Workload.Server, 6)
+	p := loadProfile(t, name, strings.Join(lines, "\n"))
+	_, err := ResolveServer(&p.Workload.Server, 6)
 	must(t, err)
 	return Request{Profile: p, Runner: runner.Runner{Host: system.Host{CPUs: 6}}}
 }
