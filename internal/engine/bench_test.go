@@ -19,7 +19,8 @@ import (
 
 // withDefaults returns req with three rounds, and with a workload that is not encrypted unless it has one.
 func withDefaults(req BenchRequest) BenchRequest {
-	if req.Rounds = 3; req.Workload.Streams == nil {
+	req.Rounds = 3
+	if req.Workload.Streams == nil {
 		req.Workload = runtest.Workload()
 	}
 	return req

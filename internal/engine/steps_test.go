@@ -56,7 +56,8 @@ func TestStepParameters(t *testing.T) {
 		server := &req.Profile.Workload.Server
 		req.Concurrency, server.Cipher, server.Semaphore = 8, cipher, 16
 		encrypted, plain := *server, *server
-		if plain.Cipher = ""; cipher == "" {
+		plain.Cipher = ""
+		if cipher == "" {
 			encrypted.Cipher = workload.CipherChaCha
 		}
 		steps := mustPrepare(t, req).Steps

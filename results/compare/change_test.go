@@ -120,7 +120,8 @@ func TestReferenceAmongMany(t *testing.T) {
 	if err != nil || *c.Status != results.Inconclusive {
 		t.Errorf("got %+v, %v; a candidate without a result must not pass", c, err)
 	}
-	if _, err = New([]Group{group("a", 5), {Name: "b"}}, o); !errors.Is(err, ErrNothingInCommon) {
+	_, err = New([]Group{group("a", 5), {Name: "b"}}, o)
+	if !errors.Is(err, ErrNothingInCommon) {
 		t.Errorf("a reference without a result: %v", err)
 	}
 }
