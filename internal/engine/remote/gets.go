@@ -16,7 +16,7 @@ import (
 	"storebench/internal/units"
 )
 
-// minGetRate gives each round a sample of every group that has gets.
+// minGetRate is in gets per second. It gives each round a sample of every group that has gets.
 const minGetRate = 1
 
 // gets are the direct gets of a group.
@@ -30,7 +30,8 @@ type gets struct {
 // seedInterval returns how long a stream of g may be without a new message before it is seeded again. Otherwise,
 // max_age would leave the gets of a quiet stream nothing to read.
 func (g *group) seedInterval() time.Duration {
-	return max(time.Second, limitAge(time.Duration(g.Config.MaxAge))/5)
+	lifetime := limitAge(time.Duration(g.Config.MaxAge))
+	return max(time.Second, lifetime/5)
 }
 
 // seedBytes returns the most bytes that seeding adds to the streams of g and their Raft logs, for a load of the
@@ -39,10 +40,11 @@ func (g *group) seedBytes(seconds float64) float64 {
 	if g.GetRate == 0 {
 		return 0
 	}
-	seeds := 1.0
+	seeds := 1.0 // per stream
 	interval := g.seedInterval().Seconds()
-	keptPublishes := (g.Rate - g.EraseRate) / float64(g.BatchSize()) * interval
-	if keptPublishes < float64(2*g.Count) {
+	keptPublishes := (g.Rate - g.EraseRate) / float64(g.BatchSize()) * interval // per interval, and not erased
+	needsReseeding := keptPublishes < float64(2*g.Count)
+	if needsReseeding {
 		seeds += seconds / interval
 	}
 	bytes := min(seeds*float64(g.Size+recordOverhead), g.leastBytes()+blockBytes)
@@ -62,7 +64,8 @@ func (c *check) seedStreams(ctx context.Context) error {
 				if ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
-				attempts, cancel := context.WithTimeout(ctx, jsload.RequestTimeout) // its leader may still be moving
+				// Retry, because the stream's leader may still be moving.
+				attempts, cancel := context.WithTimeout(ctx, jsload.RequestTimeout)
 				defer cancel()
 				return jsload.Retry(attempts, func(context.Context) error { return getter.Seed(0) })
 			})
@@ -75,7 +78,7 @@ func (c *check) seedStreams(ctx context.Context) error {
 	case jsload.IsRejection(err):
 		c.stopForRejection(err)
 	case errors.Is(err, nats.ErrTimeout):
-		err = errSetup
+		err = errSetupTimeout
 	}
 	return fmt.Errorf("store a message for the gets: %w", err)
 }
@@ -92,7 +95,7 @@ func (g *group) keepSeeded(ctx context.Context) {
 	}
 }
 
-// getAll runs the gets of one group. It calls started before the first.
+// getAll runs the gets of one group. It calls started before the first get.
 func (c *check) getAll(ctx context.Context, g *group, started func(time.Time)) error {
 	get := func(n int64, due time.Time) { c.get(g, n, due) }
 	return c.runOpenLoop(ctx, max(g.GetRate, minGetRate), &g.gets.latency, started, get)
@@ -122,8 +125,9 @@ func (c *check) get(g *group, n int64, due time.Time) {
 	}
 }
 
-// recordGets adds the gets of a group to the run. A get that finds no message reads nothing, so a group with mostly
-// such gets stays unmeasured, and cannot pass.
+// recordGets adds the gets of a group to the run, with a note if over 1% of them found no message. Such a get
+// reads nothing, so a group in which they are the majority stays unmeasured and cannot pass. Failed gets are
+// always recorded.
 func (c *check) recordGets(g *group) {
 	subject := c.run.Workload.Subject(g.index)
 	notFound := g.gets.notFound.Load()
@@ -133,7 +137,8 @@ func (c *check) recordGets(g *group) {
 			"%s of %s gets of %s found no message: it was erased or had expired, or a replica was behind",
 			units.Comma(notFound), units.Comma(answered), cmp.Or(subject, "the workload")))
 	}
-	if notFound <= answered/2 || g.gets.failed.Load() > 0 {
+	mostlyFound := notFound <= answered/2
+	if mostlyFound || g.gets.failed.Load() > 0 {
 		c.recordSeries(stepGets, metrics.Get, subject, &g.gets.latency)
 	}
 }

@@ -408,7 +408,7 @@ func TestGuardStorage(t *testing.T) {
 		c := mustCheck(t, defaultRequest(t))
 		c.abort, c.reserve, c.streams = abort, 512<<20, []*stream{{}}
 		if behind > 0 {
-			c.streams[0].degraded = time.Now().Add(-behind)
+			c.streams[0].degradedSince = time.Now().Add(-behind)
 		}
 		c.guardStorage(ctx, false)
 		if stopped := ctx.Err() != nil; stopped != stops {
@@ -478,9 +478,9 @@ func TestSupervise(t *testing.T) {
 		{"slower, but still fast", true, []time.Duration{1, 10, 40}, "<nil>"},
 		{"slowed down", true, []time.Duration{10, 20, 70}, "acks slowed down"},
 		{"gets slowed down", true, []time.Duration{10, 20, 70}, "gets slowed down"},
-		{"gets failed a round ago", false, make([]time.Duration, 12), errFailed.Error()},
+		{"gets failed a round ago", false, make([]time.Duration, 12), errFailFast.Error()},
 		{"recent failure", false, []time.Duration{1, 0, 1}, "<nil>"},
-		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailed.Error()},
+		{"failure a round ago", false, append([]time.Duration{0}, slices.Repeat([]time.Duration{1}, 11)...), errFailFast.Error()},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, abort := context.WithCancelCause(t.Context())

@@ -32,12 +32,17 @@ const reserveFactor = 4
 
 // The parts of a footprint, in bytes. TestRunningClusterFootprint compares their sum with real servers.
 const (
-	// A stream's files are this large at most, and a file is deleted only when it is empty.
+	// blockBytes is the largest size of a stream's block files. A block is deleted only when it is empty.
 	blockBytes = 8 << 20
-	// The Raft log of a stream is compacted at 8 MiB, and that of a consumer sooner. Both have blocks of 4 MiB.
-	streamLogBytes, consumerLogBytes = 12 << 20, 4 << 20
-	// What a message needs beyond its payload, in a stream and in the Raft logs of a stream and of a consumer.
-	recordOverhead, entryOverhead, deliveryBytes = 80, 200, 240
+	// The Raft log of a stream is compacted at 8 MiB, and a consumer's sooner. Both have blocks of 4 MiB.
+	streamLogBytes   = 12 << 20
+	consumerLogBytes = 4 << 20
+	// recordOverhead is what a message needs in a stream beyond its payload.
+	recordOverhead = 80
+	// entryOverhead is what a message needs in the stream's Raft log beyond its payload.
+	entryOverhead = 200
+	// deliveryBytes is what a delivered message needs in the Raft log of a consumer.
+	deliveryBytes = 240
 	// assetBytes covers the directories and the small files of a stream or a consumer.
 	assetBytes = 96 << 10
 	// probeBytesPerSecond covers the probe streams of three servers, and their Raft logs.
@@ -48,70 +53,136 @@ const (
 // vm.dirty_writeback_centisecs.
 const writebackDelay = 35 * time.Second
 
-// fitAccount refuses an account whose limits are too low, and fits the run into what they allow.
+// allowance is the most bytes that a run may store on each server.
+type allowance struct {
+	bytes  int64
+	source string // the flag or the account's limit that decides bytes
+}
+
+// fitAccount refuses an account whose limits are too low. Otherwise it sets c.reserve, and fits the streams
+// into what the account and --max-footprint allow.
 func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
-	allowed, limit := int64(cmp.Or(c.maxFootprint, DefaultFootprint)), "--max-footprint"
-	for _, g := range c.groups { // the tier of each must have space for the whole run
-		tier, copies := info.Tier, int64(g.Replicas)
-		if len(info.Tiers) > 0 { // the limits of a tier count each byte once
-			var ok bool
-			if tier, ok = info.Tiers[fmt.Sprint("R", copies)]; !ok {
-				return fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas", copies)
-			}
-			copies = 1
-		} else if clustered {
-			copies = max(copies, testcluster.Size) // as the probes have
+	allowed := allowance{int64(cmp.Or(c.maxFootprint, DefaultFootprint)), "--max-footprint"}
+	for _, g := range c.groups { // the tier of each group must have space for the whole run
+		tier, copies, err := tierFor(info, g.Replicas, clustered)
+		if err != nil {
+			return err
 		}
-		limits, needed := tier.Limits, len(c.layout.Streams)+c.replicas()
-		if free := limits.MaxStreams - tier.Streams; limits.MaxStreams > 0 && free < needed+min(needed, info.Streams) {
-			return fmt.Errorf("the account's max_streams allows %d more streams: the check needs %d, "+
-				"and leaves some for an account in use", free, needed)
+		if err := c.checkMaxStreams(tier, info.Streams); err != nil {
+			return err
 		}
-		// The streams exist beside the reservation.
-		free := (limits.MaxStore - max(int64(tier.Store), int64(tier.ReservedStore)*copies)) / copies
-		if share := free / (reserveFactor + 1); limits.MaxStore >= 0 && share < allowed {
-			allowed, limit = max(0, share), "the account's max_file"
-		}
-		if share := limits.StoreMaxStreamBytes / reserveFactor; limits.StoreMaxStreamBytes > 0 && share < allowed {
-			allowed, limit = share, "the account's disk_max_stream_bytes"
-		}
+		allowed = allowed.within(tier, copies)
 	}
-	c.reserve = reserveFactor * allowed
-	if least := c.fitFootprint(allowed); least > allowed {
+	c.reserve = reserveFactor * allowed.bytes
+	if footprint := c.fitFootprint(allowed.bytes); footprint > allowed.bytes {
+		mib := footprint>>20 + 1
 		return cmderr.Usagef("the workload needs a footprint of %d MiB on each server, and %s allows %s: "+
-			"raise it, or lower --rate, --streams or --duration", least>>20+1, limit, units.Size(allowed).Human())
+			"raise it, or lower --rate, --streams or --duration",
+			mib, allowed.source, units.Size(allowed.bytes).Human())
 	}
 	return nil
 }
 
-// fitFootprint limits the streams so that a server with a replica of each stores at most allowed bytes. It returns
-// the footprint, which is larger if even the smallest streams do not fit.
-func (c *check) fitFootprint(allowed int64) int64 {
-	seconds, probes := (c.warmup() + c.duration).Seconds(), float64(testcluster.Size)
-	used := probes*assetBytes + min(seconds*probeBytesPerSecond, probes*consumerLogBytes)
-	for _, g := range c.groups {
-		used += g.overhead(seconds) + float64(g.Count)*g.streamFootprint(g.leastBytes(), seconds)
+// tierFor returns the account's limits and usage for streams with the given replicas, and how many times each
+// byte of the run counts against those limits.
+func tierFor(info *jetstream.AccountInfo, replicas int, clustered bool) (tier jetstream.Tier, copies int64, _ error) {
+	if len(info.Tiers) > 0 { // tiered limits count each byte once
+		tier, ok := info.Tiers[fmt.Sprint("R", replicas)]
+		if !ok {
+			return tier, 0, fmt.Errorf("the account has no storage for streams with %d replicas: change --replicas",
+				replicas)
+		}
+		return tier, 1, nil
 	}
-	// Beyond their least, the streams share the rest equally, and the busy ones get what the others leave.
-	streams := float64(len(c.layout.Streams))
+	if clustered {
+		replicas = max(replicas, testcluster.Size) // the probe streams have this many
+	}
+	return info.Tier, int64(replicas), nil
+}
+
+// checkMaxStreams returns an error unless a tier allows the streams of the workload and of the probes. In an
+// account with existing streams, as many must remain free as exist, up to the number that the check needs.
+func (c *check) checkMaxStreams(tier jetstream.Tier, existing int) error {
+	needed := len(c.layout.Streams) + c.maxReplicas()
+	spare := min(needed, existing)
+	free := tier.Limits.MaxStreams - tier.Streams
+	if tier.Limits.MaxStreams > 0 && free < needed+spare {
+		return fmt.Errorf("the account's max_streams allows %d more streams: the check needs %d, "+
+			"and leaves some for an account in use", free, needed)
+	}
+	return nil
+}
+
+// within returns a, lowered to what the storage limits of a tier allow if each byte counts copies times.
+func (a allowance) within(tier jetstream.Tier, copies int64) allowance {
+	limits := tier.Limits
+	used := max(int64(tier.Store), int64(tier.ReservedStore)*copies)
+	free := (limits.MaxStore - used) / copies
+	// The free storage must hold the run's streams and, at the same time, the reservation of a new stream.
+	if bytes := free / (reserveFactor + 1); limits.MaxStore >= 0 && bytes < a.bytes {
+		a = allowance{max(0, bytes), "the account's max_file"}
+	}
+	if bytes := limits.StoreMaxStreamBytes / reserveFactor; limits.StoreMaxStreamBytes > 0 && bytes < a.bytes {
+		a = allowance{bytes, "the account's disk_max_stream_bytes"}
+	}
+	return a
+}
+
+// fitFootprint sets the max_bytes of each group, so that a server with a replica of every stream stores at most
+// allowed bytes. It returns the footprint, which exceeds allowed if even the smallest streams do not fit.
+func (c *check) fitFootprint(allowed int64) int64 {
+	seconds := (c.warmup() + c.duration).Seconds()
+	used := c.minFootprint(seconds)
+	// The streams share the remaining bytes equally. Quiet groups go first, so that the busy groups get what
+	// the quiet ones do not need.
+	streamsLeft := float64(len(c.layout.Streams))
 	byThroughput := func(a, b *group) int { return cmp.Compare(a.throughput(), b.throughput()) }
 	for _, g := range slices.SortedStableFunc(slices.Values(c.groups), byThroughput) {
-		count, least := float64(g.Count), g.leastBytes()
-		smallest := g.streamFootprint(least, seconds)
-		share := smallest + (float64(allowed)-used)/streams
-		limit := min(g.throughput()*seconds, orUnlimited(g.Stored)/count, orUnlimited(g.Config.MaxBytes))
-		if g.Rate > 0 && g.streamFootprint(limit, seconds) > share {
-			limit = min(limit, max(least, share-blockBytes))
-			if lifetime := (limit + blockBytes) / g.throughput(); lifetime < writebackDelay.Seconds() {
-				c.run.Cluster.BlockSeconds = min(lifetime, cmp.Or(c.run.Cluster.BlockSeconds, lifetime))
-			}
-		}
-		g.maxBytes = int64(max(least, limit))
+		count := float64(g.Count)
+		smallest := g.streamFootprint(g.leastBytes(), seconds)
+		share := smallest + (float64(allowed)-used)/streamsLeft
+		g.maxBytes = c.fitStream(g, share, seconds)
 		used += count * (g.streamFootprint(float64(g.maxBytes), seconds) - smallest)
-		streams -= count
+		streamsLeft -= count
 	}
 	c.run.Cluster.Footprint = int64(used)
 	return c.run.Cluster.Footprint
+}
+
+// minFootprint returns the bytes on one server if every stream has its lowest max_bytes, for a load of the
+// given length.
+func (c *check) minFootprint(seconds float64) float64 {
+	probes := float64(testcluster.Size)
+	bytes := probes*assetBytes + min(seconds*probeBytesPerSecond, probes*consumerLogBytes)
+	for _, g := range c.groups {
+		bytes += g.overhead(seconds) + float64(g.Count)*g.streamFootprint(g.leastBytes(), seconds)
+	}
+	return bytes
+}
+
+// fitStream returns the max_bytes with which a stream of g has a footprint of at most share bytes, but no less
+// than g.leastBytes.
+func (c *check) fitStream(g *group, share, seconds float64) int64 {
+	least := g.leastBytes()
+	published := g.throughput() * seconds
+	stored := orUnlimited(g.Stored) / float64(g.Count)
+	limit := min(published, stored, orUnlimited(g.Config.MaxBytes))
+	if g.Rate > 0 && g.streamFootprint(limit, seconds) > share {
+		fitting := max(least, share-blockBytes)
+		limit = min(limit, fitting)
+		c.recordBlockLifetime((limit + blockBytes) / g.throughput())
+	}
+	return int64(max(least, limit))
+}
+
+// recordBlockLifetime notes in the run if a lowered max_bytes deletes blocks before their writeback, so that
+// they may never reach the volume. The run keeps the shortest such lifetime.
+func (c *check) recordBlockLifetime(seconds float64) {
+	cluster := c.run.Cluster
+	isShortest := cluster.BlockSeconds == 0 || seconds < cluster.BlockSeconds
+	if seconds < writebackDelay.Seconds() && isShortest {
+		cluster.BlockSeconds = seconds
+	}
 }
 
 // orUnlimited returns a limit in bytes, which is infinite for 0.
@@ -121,7 +192,9 @@ func orUnlimited(limit units.Size) float64 { return cmp.Or(float64(limit), math.
 // would drop messages before a healthy consumer has them.
 func (g *group) leastBytes() float64 {
 	batch := float64(g.Size+recordOverhead) * float64(g.BatchSize())
-	return min(orUnlimited(g.Config.MaxBytes), max(g.throughput()*jsload.PublishTimeout.Seconds(), 2*batch))
+	duringTimeout := g.throughput() * jsload.PublishTimeout.Seconds()
+	needed := max(duringTimeout, 2*batch)
+	return min(orUnlimited(g.Config.MaxBytes), needed)
 }
 
 // streamFootprint returns the most bytes in the blocks of one stream of g, for a load of the given length.
@@ -145,7 +218,8 @@ func (g *group) overhead(seconds float64) float64 {
 	}
 	for _, c := range g.Consumers {
 		if g.Replicates(c.Config) {
-			bytes += min(g.Rate*seconds*c.EffectiveFanout()*deliveryBytes, float64(c.Count)*consumerLogBytes)
+			deliveries := g.Rate * seconds * c.EffectiveFanout()
+			bytes += min(deliveries*deliveryBytes, float64(c.Count)*consumerLogBytes)
 		}
 	}
 	return bytes
@@ -160,55 +234,67 @@ func isStoreFull(err error) bool {
 
 // stopForRejection ends the load because a server answered with an error.
 func (c *check) stopForRejection(err error) {
-	kind, response := results.Rejected, jsload.APIError(err)
+	kind := results.Rejected
 	if isStoreFull(err) {
 		kind = results.StoreFull
 	}
-	if request, _, _ := strings.Cut(err.Error(), ":"); response.ErrorCode != 0 {
+	if response := jsload.APIError(err); response.ErrorCode != 0 {
+		request, _, _ := strings.Cut(err.Error(), ":") // such as "publish"
 		err = fmt.Errorf("%s: %s (error %d)", request, response.Description, response.ErrorCode)
 	}
 	c.abort(incident{err, kind})
 }
 
-// guardStorage ends the load if a volume is full, or if the Raft logs may have outgrown the footprint by half of the
-// reservation. A leader does not compact its log while it catches up a follower.
-func (c *check) guardStorage(ctx context.Context, failed bool) {
-	var degraded time.Duration
-	c.mu.Lock()
-	for _, s := range c.streams {
-		if !s.degraded.IsZero() {
-			degraded = max(degraded, time.Since(s.degraded))
-		}
-	}
+// guardStorage ends the load if a volume is full, or if the Raft logs may have outgrown the footprint by half of
+// the reservation. A leader does not compact its log while it catches up a follower.
+func (c *check) guardStorage(ctx context.Context, requestsFailed bool) {
+	degraded, leaderLost := c.replicaHealth()
 	logRate := 0.0
 	for _, g := range c.groups {
-		failed, logRate = failed || g.leadersLost > 0, logRate+g.logRate()
+		logRate += g.logRate()
 	}
-	c.mu.Unlock()
 	if growth := degraded.Seconds() * logRate; growth > float64(c.reserve/2) {
 		c.abort(incident{fmt.Errorf("a replica was missing or behind for %.0f s", degraded.Seconds()), results.Full})
 	}
-	if degraded == 0 && !failed {
-		return
-	}
-	for _, address := range c.addresses {
-		go func() {
-			if name, enabled, err := greeting(ctx, address); err == nil && !enabled && c.servers[name] != nil {
-				off := errors.New(name + " turned JetStream off, as it does when its volume is full")
-				c.abort(incident{off, results.StoreFull})
-			}
-		}()
+	if degraded != 0 || leaderLost || requestsFailed {
+		for _, address := range c.addresses {
+			go c.abortIfJetStreamOff(ctx, address)
+		}
 	}
 }
 
-// greeting returns what a server sends to a new connection: its name, and whether JetStream is enabled. A server
-// reports a full volume only to the system account, so this is the only sign that a client gets.
-func greeting(ctx context.Context, address string) (name string, jetStream bool, err error) {
+// replicaHealth returns the longest time for which a stream of the workload is degraded by now, and whether any
+// such stream has lost a leader.
+func (c *check) replicaHealth() (degraded time.Duration, leaderLost bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.streams {
+		if !s.degradedSince.IsZero() {
+			degraded = max(degraded, time.Since(s.degradedSince))
+		}
+	}
+	leaderLost = slices.ContainsFunc(c.groups, func(g *group) bool { return g.leadersLost > 0 })
+	return degraded, leaderLost
+}
+
+// abortIfJetStreamOff ends the load if the server at address has replicas of the run, but has turned JetStream
+// off. A server reports a full volume only to the system account, so this is the only sign that a client gets.
+func (c *check) abortIfJetStreamOff(ctx context.Context, address string) {
+	name, enabled, err := readServerInfo(ctx, address)
+	if err == nil && !enabled && c.servers[name] != nil {
+		off := errors.New(name + " turned JetStream off, as it does when its volume is full")
+		c.abort(incident{off, results.StoreFull})
+	}
+}
+
+// readServerInfo connects to a server, and returns from its INFO line its name and whether JetStream is enabled.
+func readServerInfo(ctx context.Context, address string) (name string, jetStream bool, err error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return "", false, err
 	}
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", u.Host)
+	dialer := net.Dialer{Timeout: time.Second}
+	conn, err := dialer.DialContext(ctx, "tcp", u.Host)
 	if err != nil {
 		return "", false, err
 	}
@@ -218,8 +304,9 @@ func greeting(ctx context.Context, address string) (name string, jetStream bool,
 		JetStream bool   `json:"jetstream"`
 	}
 	_ = conn.SetDeadline(time.Now().Add(time.Second)) // it fails only on a closed connection
-	if _, err = io.CopyN(io.Discard, conn, int64(len("INFO "))); err == nil {
-		err = json.NewDecoder(conn).Decode(&info)
+	if _, err := io.CopyN(io.Discard, conn, int64(len("INFO "))); err != nil {
+		return "", false, err
 	}
+	err = json.NewDecoder(conn).Decode(&info)
 	return info.Name, info.JetStream, err
 }
