@@ -48,8 +48,8 @@ const (
 	concurrentDeletes = 16
 )
 
-// subjectOf returns the prefix of a run's subjects. Each character of the token is a level of its own, so that
-// patterns such as *.*.*.* do not match them.
+// subjectOf returns the prefix of a run's subjects. Each character of the token is a level of its own, so
+// that patterns such as *.*.*.* do not match them.
 func subjectOf(token string) string {
 	return subjectPrefix + strings.Join(strings.Split(token, ""), ".")
 }
@@ -349,8 +349,9 @@ func creationError(err error, config jetstream.StreamConfig) error {
 	return withLimitName(fmt.Errorf("create a stream: %w", err))
 }
 
-// removeStreams deletes the named streams with their consumers, even if ctx is done. It succeeds only once the
-// meta leader no longer lists them: without a quorum, the leader answers "not found" for a delete that may never commit.
+// removeStreams deletes the named streams with their consumers, even if ctx is done. It succeeds only once
+// the meta leader no longer lists them: without a quorum, the leader answers "not found" for a delete that
+// may never commit.
 func removeStreams(ctx context.Context, js jetstream.JetStream, names []string) error {
 	timeout := removeTimeout + time.Duration(len(names))*timeoutPerStream
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
@@ -397,8 +398,8 @@ func listNames(ctx context.Context, js jetstream.JetStream) (found []string, _ e
 	return found, list.Err()
 }
 
-// Clean removes the streams that killed checks left in an account, and returns their names. It keeps those of a
-// check that is still publishing, and returns them as active.
+// Clean removes the streams that killed checks left in an account, and returns their names. It keeps those of
+// a check that is still publishing, and returns them as active.
 func Clean(ctx context.Context, login monitor.Login) (removed, active []string, err error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)

@@ -27,15 +27,15 @@ type gets struct {
 	found, notFound, failed atomic.Int64
 }
 
-// seedInterval returns how long a stream of g may be without a new message before it is seeded again. Otherwise,
-// max_age would leave the gets of a quiet stream nothing to read.
+// seedInterval returns how long a stream of g may be without a new message before it is seeded again.
+// Otherwise, max_age would leave the gets of a quiet stream nothing to read.
 func (g *group) seedInterval() time.Duration {
 	lifetime := limitAge(time.Duration(g.Config.MaxAge))
 	return max(time.Second, lifetime/5)
 }
 
-// seedBytes returns the most bytes that seeding adds to the streams of g and their Raft logs, for a load of the
-// given length.
+// seedBytes returns the most bytes that seeding adds to the streams of g and their Raft logs, for a load of
+// the given length.
 func (g *group) seedBytes(seconds float64) float64 {
 	if g.GetRate == 0 {
 		return 0

@@ -264,8 +264,8 @@ type series struct {
 	closed map[int]*measure.Distribution
 }
 
-// add records an operation, unless it was due outside the rounds. A timeout counts as unfinished, and any other
-// error as failed.
+// add records an operation, unless it was due outside the rounds. A timeout counts as unfinished, and any
+// other error as failed.
 func (s *series) add(rounds *schedule, due time.Time, took time.Duration, err error) {
 	offset := due.Sub(rounds.start)
 	total := rounds.length * time.Duration(rounds.count)
@@ -344,8 +344,8 @@ type totals struct {
 	backlog      []float64 // one sample per second
 }
 
-// requests tracks the publishes or the gets of all groups, for check.supervise, which ends a lap every second.
-// Its methods are safe for concurrent use.
+// requests tracks the publishes or the gets of all groups, for check.supervise, which ends a lap every
+// second. Its methods are safe for concurrent use.
 type requests struct {
 	mu      sync.Mutex
 	err     error         // the first error after the warm-up

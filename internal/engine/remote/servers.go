@@ -162,8 +162,9 @@ func (c *check) createWorkload(ctx context.Context) error {
 	return nil
 }
 
-// recordVersion corrects the version of the run's cluster from the configuration of a new stream. The connected
-// server may be a leaf node with another version. Since 2.11, a stream's metadata has the version of its server.
+// recordVersion corrects the version of the run's cluster from the configuration of a new stream. The
+// connected server may be a leaf node with another version. Since 2.11, a stream's metadata has the version
+// of its server.
 func (c *check) recordVersion(applied jetstream.StreamConfig) {
 	version := cmp.Or(applied.Metadata["_nats.ver"], "2.10")
 	if !strings.HasPrefix(c.run.Cluster.Version, version) {
@@ -208,9 +209,9 @@ func (c *check) heartbeat(ctx context.Context) {
 	}
 }
 
-// createProbes gives each server a small probe stream. A client cannot choose the servers of a stream, so this
-// may take more streams than servers. The meta leader prefers servers with few streams, so the probe streams
-// also reveal servers without a replica of the workload.
+// createProbes gives each server a small probe stream. A client cannot choose the servers of a stream, so
+// this may take more streams than servers. The meta leader prefers servers with few streams, so the probe
+// streams also reveal servers without a replica of the workload.
 func (c *check) createProbes(ctx context.Context) error {
 	replicas := max(c.maxReplicas(), testcluster.Size) // a single replica could not be moved
 	if c.run.Cluster.Name == "" {
@@ -248,8 +249,8 @@ func (c *check) createProbes(ctx context.Context) error {
 	return nil
 }
 
-// assignProbe gives a probe stream to one of its peers that has none yet, and reports whether there was such a
-// peer. It prefers the stream's leader, which saves a leader transfer.
+// assignProbe gives a probe stream to one of its peers that has none yet, and reports whether there was such
+// a peer. It prefers the stream's leader, which saves a leader transfer.
 func (c *check) assignProbe(probe *stream) bool {
 	info := probe.CachedInfo()
 	candidates := slices.Insert(c.peers(info), 0, c.leaderOf(info))
@@ -271,8 +272,8 @@ func (c *check) addServers(names []string) {
 	}
 }
 
-// responds reports whether a server leads its probe or one of the run's first streams, or has recently answered
-// their leader. The meta leader still places streams on a server that was killed a short while ago.
+// responds reports whether a server leads its probe or one of the run's first streams, or has recently
+// answered their leader. The meta leader still places streams on a server that was killed a short while ago.
 func (c *check) responds(ctx context.Context, s *server) bool {
 	const maxStreams = 8
 	candidates := slices.Clone(c.streams[:min(len(c.streams), maxStreams)])
@@ -366,7 +367,8 @@ func ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 }
 
 // watchServers starts the goroutines that probe the servers, poll the leaders and sample this client's own
-// scheduling delay. They run in wg until ctx is done. Different phases spread their requests over an interval.
+// scheduling delay. They run in wg until ctx is done. Different phases spread their requests over an
+// interval.
 func (c *check) watchServers(ctx context.Context, wg *sync.WaitGroup) {
 	wg.Go(func() {
 		for due := range ticks(ctx, clockInterval) {
@@ -394,8 +396,8 @@ func (c *check) watchServers(ctx context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// repeatProbe calls probe every probeInterval while s leads its probe stream, until ctx is done. phase, from 0
-// to 1, delays the start by that share of the interval.
+// repeatProbe calls probe every probeInterval while s leads its probe stream, until ctx is done. phase, from
+// 0 to 1, delays the start by that share of the interval.
 func repeatProbe(ctx context.Context, s *server, phase float64, probe func(*server)) {
 	time.Sleep(time.Duration(phase * float64(probeInterval)))
 	for due := range ticks(ctx, probeInterval) {
@@ -436,11 +438,12 @@ func (c *check) probeRoundTrip(s *server) {
 }
 
 // probeFsync times a publish and an erasing delete of its message. Both travel to the leader and are
-// replicated, but for the delete the leader also rewrites and fsyncs the block, whatever its sync_interval. The
-// difference of the two latencies is therefore the fsync, without the network.
+// replicated, but for the delete the leader also rewrites and fsyncs the block, whatever its sync_interval.
+// The difference of the two latencies is therefore the fsync, without the network.
 //
-// The server drops an empty block instead of rewriting it, so the first of every probesPerBlock messages stays
-// in the block. Deleting that message after the last one starts a new block, which keeps the rewrite small:
+// The server drops an empty block instead of rewriting it, so the first of every probesPerBlock messages
+// stays in the block. Deleting that message after the last one starts a new block, which keeps the rewrite
+// small:
 //
 //	sequence  1     2 ... 59  60                      61    62 ...
 //	          kept  erased    erased, then 1 deleted  kept  erased
@@ -471,8 +474,8 @@ func (c *check) probeFsync(s *server) {
 	}
 }
 
-// watchLeader polls the Raft group of a stream every interval, until ctx is done. phase, from 0 to 1, delays the
-// first poll by that share of the interval.
+// watchLeader polls the Raft group of a stream every interval, until ctx is done. phase, from 0 to 1, delays
+// the first poll by that share of the interval.
 func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Duration, phase float64) {
 	var leader *server // nil until the first response, so that a change during the setup does not count
 	wait := time.Duration(phase * float64(interval))
@@ -488,8 +491,8 @@ func (c *check) watchLeader(ctx context.Context, s *stream, interval time.Durati
 	}
 }
 
-// observeGroup records one poll of a stream: whether it is degraded, a change from the previous leader, and the
-// state of its followers. group is nil if the stream did not respond. It returns the last known leader.
+// observeGroup records one poll of a stream: whether it is degraded, a change from the previous leader, and
+// the state of its followers. group is nil if the stream did not respond. It returns the last known leader.
 func (c *check) observeGroup(s *stream, group *jetstream.ClusterInfo, previous *server) *server {
 	now := time.Now()
 	c.mu.Lock()
@@ -533,8 +536,8 @@ func (s *server) observeFollowing(followed *stream, report *jetstream.PeerInfo, 
 	}
 }
 
-// lagSeconds converts the Raft entries that a follower lacks to seconds, at the stream's publish rate. A probe
-// stream and a quiet stream are taken to get minEntryRate entries per second.
+// lagSeconds converts the Raft entries that a follower lacks to seconds, at the stream's publish rate. A
+// probe stream and a quiet stream are taken to get minEntryRate entries per second.
 func (s *stream) lagSeconds(p *jetstream.PeerInfo) float64 {
 	const minEntryRate = 10
 	rate := 0.0

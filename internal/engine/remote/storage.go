@@ -26,8 +26,9 @@ import (
 // DefaultFootprint is the most that a run stores on one server, unless the user allows more.
 const DefaultFootprint units.Size = 128 << 20
 
-// reserveFactor is how many times the allowed footprint a server must be able to reserve. The margin covers Raft logs
-// that grow while a replica is behind, and a max_file_store that is more than the file system holds.
+// reserveFactor is how many times the allowed footprint a server must be able to reserve. The margin covers
+// Raft logs that grow while a replica is behind, and a max_file_store that is more than the file system
+// holds.
 const reserveFactor = 4
 
 // The parts of a footprint, in bytes. TestRunningClusterFootprint compares their sum with real servers.
@@ -128,8 +129,9 @@ func (a allowance) within(tier jetstream.Tier, copies int64) allowance {
 	return a
 }
 
-// fitFootprint sets the max_bytes of each group, so that a server with a replica of every stream stores at most
-// allowed bytes. It returns the footprint, which exceeds allowed if even the smallest streams do not fit.
+// fitFootprint sets the max_bytes of each group, so that a server with a replica of every stream stores at
+// most allowed bytes. It returns the footprint, which exceeds allowed if even the smallest streams do not
+// fit.
 func (c *check) fitFootprint(allowed int64) int64 {
 	seconds := (c.warmup() + c.duration).Seconds()
 	used := c.minFootprint(seconds)
@@ -160,8 +162,8 @@ func (c *check) minFootprint(seconds float64) float64 {
 	return bytes
 }
 
-// fitStream returns the max_bytes with which a stream of g has a footprint of at most share bytes, but no less
-// than g.leastBytes.
+// fitStream returns the max_bytes with which a stream of g has a footprint of at most share bytes, but no
+// less than g.leastBytes.
 func (c *check) fitStream(g *group, share, seconds float64) int64 {
 	least := g.leastBytes()
 	published := g.throughput() * seconds
@@ -188,8 +190,8 @@ func (c *check) recordBlockLifetime(seconds float64) {
 // orUnlimited returns a limit in bytes, which is infinite for 0.
 func orUnlimited(limit units.Size) float64 { return cmp.Or(float64(limit), math.Inf(1)) }
 
-// leastBytes returns the lowest max_bytes for a stream of g, unless the workload has a lower one. A smaller stream
-// would drop messages before a healthy consumer has them.
+// leastBytes returns the lowest max_bytes for a stream of g, unless the workload has a lower one. A smaller
+// stream would drop messages before a healthy consumer has them.
 func (g *group) leastBytes() float64 {
 	batch := float64(g.Size+recordOverhead) * float64(g.BatchSize())
 	duringTimeout := g.throughput() * jsload.PublishTimeout.Seconds()
@@ -245,8 +247,8 @@ func (c *check) stopForRejection(err error) {
 	c.abort(incident{err, kind})
 }
 
-// guardStorage ends the load if a volume is full, or if the Raft logs may have outgrown the footprint by half of
-// the reservation. A leader does not compact its log while it catches up a follower.
+// guardStorage ends the load if a volume is full, or if the Raft logs may have outgrown the footprint by half
+// of the reservation. A leader does not compact its log while it catches up a follower.
 func (c *check) guardStorage(ctx context.Context, requestsFailed bool) {
 	degraded, leaderLost := c.replicaHealth()
 	logRate := 0.0
@@ -263,8 +265,8 @@ func (c *check) guardStorage(ctx context.Context, requestsFailed bool) {
 	}
 }
 
-// replicaHealth returns the longest time for which a stream of the workload is degraded by now, and whether any
-// such stream has lost a leader.
+// replicaHealth returns the longest time for which a stream of the workload is degraded by now, and whether
+// any such stream has lost a leader.
 func (c *check) replicaHealth() (degraded time.Duration, leaderLost bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -277,8 +279,9 @@ func (c *check) replicaHealth() (degraded time.Duration, leaderLost bool) {
 	return degraded, leaderLost
 }
 
-// abortIfJetStreamOff ends the load if the server at address has replicas of the run, but has turned JetStream
-// off. A server reports a full volume only to the system account, so this is the only sign that a client gets.
+// abortIfJetStreamOff ends the load if the server at address has replicas of the run, but has turned
+// JetStream off. A server reports a full volume only to the system account, so this is the only sign that a
+// client gets.
 func (c *check) abortIfJetStreamOff(ctx context.Context, address string) {
 	name, enabled, err := readServerInfo(ctx, address)
 	if err == nil && !enabled && c.servers[name] != nil {
@@ -287,7 +290,8 @@ func (c *check) abortIfJetStreamOff(ctx context.Context, address string) {
 	}
 }
 
-// readServerInfo connects to a server, and returns from its INFO line its name and whether JetStream is enabled.
+// readServerInfo connects to a server, and returns from its INFO line its name and whether JetStream is
+// enabled.
 func readServerInfo(ctx context.Context, address string) (name string, jetStream bool, err error) {
 	u, err := url.Parse(address)
 	if err != nil {
