@@ -22,7 +22,8 @@ import (
 // BenchRequest describes a benchmark. Each combination of the values that affect a probe is a cell.
 type BenchRequest struct {
 	Probes []string // see BenchProbes; empty for the default ones
-	// Workload supplies whatever an empty list leaves open. Its server has been resolved.
+	// Workload supplies the value of a setting whose list below is empty. Its server has been resolved; see
+	// ResolveServer.
 	Workload    workload.Workload
 	Concurrency []int // empty for 1, 8 and 64
 	Semaphores  []int
@@ -33,7 +34,7 @@ type BenchRequest struct {
 	Runner      runner.Runner
 }
 
-// Input is a set of the inputs of a benchmark, of which each probe uses some.
+// Input is a bit set of the inputs of a benchmark. Each probe uses only some of them.
 type Input int
 
 // The inputs of a benchmark.
@@ -56,14 +57,17 @@ const (
 // benchProbe is a probe that a benchmark can run.
 type benchProbe struct {
 	name   string
-	metric metrics.Metric
+	metric metrics.Metric // the latency that its table shows
 	inputs Input
-	// probe gets the workload with the settings of its cell.
+	// probe builds the probe for a cell. w already has the cell's settings; see withSettings.
 	probe func(w workload.Workload, s results.Settings) probes.Probe
 }
 
-// defaultProbes is the number of benchProbes that run by default. Of those, only vote-write holds the I/O
-// semaphore during an fsync, so without it a benchmark would not show what a slow flush does.
+// uses reports whether any of the given inputs affects p.
+func (p benchProbe) uses(input Input) bool { return p.inputs&input != 0 }
+
+// defaultProbes is the number of benchProbes, from the first, that run by default. They include vote-write,
+// because only it holds the I/O semaphore during an fsync, and so shows what a slow flush does.
 const defaultProbes = 5
 
 var benchProbes = []benchProbe{
@@ -76,7 +80,8 @@ var benchProbes = []benchProbe{
 	{
 		"last-checksum", metrics.LastChecksum, InputConcurrency | InputCipher | InputSemaphore | InputLimits,
 		func(w workload.Workload, s results.Settings) probes.Probe {
-			encrypted := w // all ciphers get the same block, of which a plain read needs only 8 bytes
+			// Every cell gets the block size of an encrypted stream. Without a cipher, only 8 bytes are read.
+			encrypted := w
 			encrypted.Server.Cipher = workload.CipherChaCha
 			blockSize := probes.LargestBlockSize(encrypted)
 			return &probes.LastChecksum{Server: w.Server, Concurrency: s.Concurrency, BlockSize: blockSize}
@@ -126,9 +131,10 @@ var benchProbes = []benchProbe{
 	},
 }
 
-// benchStored is what the streams of a real cluster keep, unless the workload specifies that.
+// benchStored is the bytes that the streams of a real cluster keep, unless the workload specifies them.
 const benchStored units.Size = 256 << 20
 
+// storesOf returns the stores of a cell: one for each concurrent operation.
 func storesOf(w workload.Workload, s results.Settings) probes.Stores {
 	compression := w.Streams[0].Config.Compression
 	return probes.Stores{Server: w.Server, Streams: s.Concurrency, Size: s.Size, Compression: compression}
@@ -174,7 +180,7 @@ func BenchInputs(names []string) (used Input, err error) {
 // ProbesWith returns the names of the probes that an input affects.
 func ProbesWith(input Input) (names []string) {
 	for _, p := range benchProbes {
-		if p.inputs&input != 0 {
+		if p.uses(input) {
 			names = append(names, p.name)
 		}
 	}
@@ -183,16 +189,21 @@ func ProbesWith(input Input) (names []string) {
 
 const (
 	maxCells = 64 // per probe
-	// Without a duration, the rounds share defaultBenchTime within these bounds.
-	defaultBenchTime, minDefaultRound, maxDefaultRound = 36 * time.Second, 400 * ms, 2 * time.Second
-	// With one, they measure for measuredShare of it; the rest is for preparing stores.
-	measuredShare, minRound = 0.7, 50 * ms
+	// Without a duration, the rounds share defaultBenchTime, but each lasts from minDefaultRound to
+	// maxDefaultRound.
+	defaultBenchTime = 36 * time.Second
+	minDefaultRound  = 400 * ms
+	maxDefaultRound  = 2 * time.Second
+	// measuredShare is the part of the user's duration for the rounds. The rest is for preparing stores.
+	measuredShare = 0.7
+	// minRound is the shortest round that the user's duration must allow.
+	minRound = 50 * ms
 	// roundAllowance is what the time limit allows each round beyond its duration and its probe's overhead.
 	roundAllowance = 10 * time.Second
 )
 
-// Bench measures each cell req.Rounds times. Cells run as they were requested or not at all. An error means
-// that there is no result; see runner.Runner.Run.
+// Bench measures each cell req.Rounds times. A cell runs as requested or not at all: its load is never
+// reduced. An error means that there is no result; see runner.Runner.Run.
 func Bench(ctx context.Context, req BenchRequest) (*results.Bench, error) {
 	cells, steps, err := benchSteps(req)
 	if err != nil {
@@ -211,47 +222,76 @@ func Bench(ctx context.Context, req BenchRequest) (*results.Bench, error) {
 	return &results.Bench{Recording: *rec, Workload: req.Workload, Cells: cells}, nil
 }
 
-// benchSteps returns the cells of a benchmark, and a step for each. Its rounds have no warm-up: on a slow
-// volume, most operations would begin in it and go unrecorded.
+// benchSteps returns the cells of a benchmark, and a step for each. The rounds have no warm-up: on a slow
+// volume, most operations would begin during the warm-up and go unrecorded.
 func benchSteps(req BenchRequest) (cells []results.Cell, steps []runner.Step, _ error) {
 	selected, err := findProbes(req.Probes)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, p := range selected {
-		if err := checkCluster(req); err != nil && p.inputs&InputCluster != 0 {
+		if p.uses(InputCluster) {
+			if err := checkCluster(req); err != nil {
+				return nil, nil, err
+			}
+		}
+		probeCells := p.cells(req)
+		probeSteps, err := p.steps(req, probeCells)
+		if err != nil {
 			return nil, nil, err
 		}
-		ofProbe := p.cells(req)
-		if len(ofProbe) > maxCells {
-			return nil, nil, fmt.Errorf("%s has more than %d cells: specify fewer values", p.name, maxCells)
-		}
-		for _, c := range ofProbe {
-			w := withSettings(req.Workload, c.Settings)
-			if invalid := w.Validate(); len(invalid) > 0 && p.inputs&InputWorkload != 0 {
-				return nil, nil, fmt.Errorf("%s: %s", c.Step, invalid[0].Reason)
-			}
-			steps = append(steps, runner.Step{Name: c.Step, Probe: p.probe(w, c.Settings), Rounds: req.Rounds})
-		}
-		cells = append(cells, ofProbe...)
+		cells = append(cells, probeCells...)
+		steps = append(steps, probeSteps...)
 	}
 
-	rounds := time.Duration(len(steps) * req.Rounds)
-	each := min(max(defaultBenchTime/rounds, minDefaultRound), maxDefaultRound)
-	if overhead, _ := runner.PlannedTime(steps); req.Duration > 0 {
-		if each = (scaled(req.Duration, measuredShare) - overhead) / rounds; each < minRound {
-			need := scaled(overhead+rounds*minRound, 1/measuredShare).Truncate(time.Second) + time.Second
-			return nil, nil, fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
-				req.Duration, units.Plural(len(steps), "cell"), units.Plural(req.Rounds, "round"), need)
-		}
+	length, err := benchRoundLength(req, steps)
+	if err != nil {
+		return nil, nil, err
 	}
 	for i := range steps {
-		steps[i].Duration = each.Truncate(10 * ms)
+		steps[i].Duration = length.Truncate(10 * ms)
 		if cluster, ok := steps[i].Probe.(*probes.Cluster); ok {
 			cluster.Duration = steps[i].Duration
 		}
 	}
 	return cells, steps, nil
+}
+
+// steps returns a step for each cell of p. The steps have no duration yet.
+func (p benchProbe) steps(req BenchRequest, cells []results.Cell) ([]runner.Step, error) {
+	if len(cells) > maxCells {
+		return nil, fmt.Errorf("%s has more than %d cells: specify fewer values", p.name, maxCells)
+	}
+	var steps []runner.Step
+	for _, c := range cells {
+		w := withSettings(req.Workload, c.Settings)
+		if p.uses(InputWorkload) {
+			if invalid := w.Validate(); len(invalid) > 0 {
+				return nil, fmt.Errorf("%s: %s", c.Step, invalid[0].Reason)
+			}
+		}
+		steps = append(steps, runner.Step{Name: c.Step, Probe: p.probe(w, c.Settings), Rounds: req.Rounds})
+	}
+	return steps, nil
+}
+
+// benchRoundLength returns the length of every round of steps, which have no duration yet. It returns an
+// error if req.Duration is too short for them.
+func benchRoundLength(req BenchRequest, steps []runner.Step) (time.Duration, error) {
+	rounds := time.Duration(len(steps) * req.Rounds)
+	if req.Duration <= 0 {
+		length := max(defaultBenchTime/rounds, minDefaultRound)
+		return min(length, maxDefaultRound), nil
+	}
+	overhead, _ := runner.PlannedTime(steps)
+	length := (scaled(req.Duration, measuredShare) - overhead) / rounds
+	if length < minRound {
+		shortest := scaled(overhead+rounds*minRound, 1/measuredShare)
+		suggested := shortest.Truncate(time.Second) + time.Second
+		return 0, fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
+			req.Duration, units.Plural(len(steps), "cell"), units.Plural(req.Rounds, "round"), suggested)
+	}
+	return length, nil
 }
 
 // checkCluster returns an error if the test cluster would not run what req specifies.
@@ -269,62 +309,68 @@ func checkCluster(req BenchRequest) error {
 	return nil
 }
 
-// cells returns each combination of the values that affect p, named by those that vary.
+// cells returns each combination of the values that affect p, named by the settings that vary.
 func (p benchProbe) cells(req BenchRequest) []results.Cell {
 	w := req.Workload
-	size, cipher := w.Streams[0].Size, cmp.Or(w.Server.Cipher, workload.CipherNone)
+	// These apply if req has no sizes or no ciphers.
+	size := w.Streams[0].Size
+	cipher := cmp.Or(w.Server.Cipher, workload.CipherNone)
 	switch {
 	case p.metric == metrics.Fsync, p.metric == metrics.Fdatasync:
 		size = probes.SmallWrite
 	case p.metric == metrics.LastChecksum:
 		cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)
-	case p.inputs&InputWorkload != 0 && len(w.Streams) > 1: // each group has its own
+	case p.uses(InputWorkload) && len(w.Streams) > 1: // each group keeps its own size
 		size = 0
 	}
 	cells := []results.Cell{{Step: p.name, Probe: p.name, Metric: p.metric}}
-	if p.inputs&InputConcurrency != 0 {
+	if p.uses(InputConcurrency) {
 		cells = vary(cells, "concurrency", req.Concurrency, []int{1, 8, 64},
 			func(s *results.Settings) *int { return &s.Concurrency })
 	}
-	if p.inputs&InputSize != 0 {
+	if p.uses(InputSize) {
 		cells = vary(cells, "size", req.Sizes, []units.Size{size},
 			func(s *results.Settings) *units.Size { return &s.Size })
 	}
-	if p.inputs&InputCipher != 0 {
+	if p.uses(InputCipher) {
 		cells = vary(cells, "cipher", req.Ciphers, []string{cipher},
 			func(s *results.Settings) *string { return &s.Cipher })
 	}
-	if p.inputs&InputSemaphore != 0 {
+	if p.uses(InputSemaphore) {
 		cells = vary(cells, "io-semaphore", req.Semaphores, []int{w.Server.Semaphore},
 			func(s *results.Settings) *int { return &s.Semaphore })
 	}
 	return cells
 }
 
-// vary returns each of cells with each value of one setting, or with each of its defaults if there are none.
+// vary returns a copy of each cell for each distinct value of one setting. If values is empty, it uses
+// defaults. With several values, it appends name=value to the names of the cells' steps.
 func vary[T comparable](
 	cells []results.Cell, name string, values, defaults []T, setting func(*results.Settings) *T,
-) (all []results.Cell) {
+) (varied []results.Cell) {
 	if len(values) == 0 {
 		values = defaults
 	}
 	distinct := results.GroupBy(values, func(v T) T { return v })
 	for _, c := range cells {
 		for _, same := range distinct {
+			value := same[0]
 			cell := c
-			if *setting(&cell.Settings) = same[0]; len(distinct) > 1 {
-				cell.Step += fmt.Sprintf(" %s=%v", name, same[0])
+			*setting(&cell.Settings) = value
+			if len(distinct) > 1 {
+				cell.Step += fmt.Sprintf(" %s=%v", name, value)
 			}
-			all = append(all, cell)
+			varied = append(varied, cell)
 		}
 	}
-	return all
+	return varied
 }
 
 // withSettings returns w with the settings of a cell.
 func withSettings(w workload.Workload, s results.Settings) workload.Workload {
 	w = w.Clone()
-	w.Server.Cipher, w.Server.Semaphore = cmp.Or(s.Cipher, w.Server.Cipher), cmp.Or(s.Semaphore, w.Server.Semaphore)
+	w.Server.Cipher = cmp.Or(s.Cipher, w.Server.Cipher)
+	w.Server.Semaphore = cmp.Or(s.Semaphore, w.Server.Semaphore)
 	for i := range w.Streams {
 		w.Streams[i].Size = cmp.Or(s.Size, w.Streams[i].Size)
 	}

@@ -26,12 +26,12 @@ import (
 type Request struct {
 	// Profile has the workload to run, whose server has been resolved; see ResolveServer.
 	Profile *profiles.Profile
-	// Thresholds are the user's. They replace or add to those of the profile.
+	// Thresholds are the user's. They replace or add to the profile's thresholds.
 	Thresholds []profiles.Threshold
 	// Duration is the time that the selected steps should take on a healthy volume. With 0, all steps
-	// together take that of the profile.
+	// together take the profile's duration.
 	Duration time.Duration
-	// Concurrency is that of fsync, lastChecksum and WriteFullState; 0 is 1.
+	// Concurrency is the number of concurrent fsync, lastChecksum and WriteFullState operations; 0 means 1.
 	Concurrency int
 	// Only and Skip select steps by name.
 	Only, Skip []string
@@ -49,7 +49,8 @@ func (r Request) concurrency() int { return max(1, r.Concurrency) }
 // longer for their setup and cleanup.
 const slowVolumeTime = 4 * time.Minute
 
-// linuxSteps serve only the verdict, which other systems do not get. Windows cannot start a test cluster either.
+// linuxSteps are skipped on other systems, because they serve only the verdict, which needs Linux. Windows
+// cannot start a test cluster either.
 var linuxSteps = []string{"dir-sync", "write-iops", "throughput", "failover", "startup", "cluster", "publish-rate"}
 
 // Check runs the steps of a profile. An error means that there is no result; see runner.Runner.Run.
@@ -76,7 +77,7 @@ func Check(ctx context.Context, req Request) (*results.Run, error) {
 type Prepared struct {
 	// Run has the workload, the thresholds that apply to it, and all steps, including the skipped ones.
 	Run    results.Run
-	Steps  []runner.Step // those that will run
+	Steps  []runner.Step // the steps that will run
 	Runner runner.Runner
 }
 
@@ -95,61 +96,92 @@ func Prepare(req Request) (*Prepared, error) {
 	}
 	duration := cmp.Or(req.Duration, time.Duration(p.Duration))
 	c.Run.Profile.Duration = units.Duration(duration)
-	if c.Runner.Soak, c.Runner.TimeLimit = p.Soak, duration; !p.Soak {
+	c.Runner.Soak = p.Soak
+	c.Runner.TimeLimit = duration
+	if !p.Soak {
 		c.Runner.TimeLimit += slowVolumeTime
 	}
 	c.Runner.Notes = slices.Concat(c.Runner.Notes, clusterNotes(req.Runner, p.Workload.Server, c.Steps))
 	if req.Baseline != nil {
-		c.Run.Host, c.Run.Tool = req.Host, req.Tool
+		c.Run.Host = req.Host
+		c.Run.Tool = req.Tool
 		return c, cmderr.AsUsage(req.Baseline.CheckCompatible(&c.Run))
 	}
 	return c, nil
 }
 
+// profileStep is a step of the profile that applies to the workload. Its rounds are not scaled yet.
+type profileStep struct {
+	runner.Step
+	selected bool // it will run
+	extra    bool // it runs only for some workloads, and adds to the profile's duration
+}
+
 // addSteps builds the steps of the profile, selects among them and scales their rounds.
 func (c *Prepared) addSteps(req Request) error {
-	only, err := findSteps("--probe", req.Only, req.Profile)
+	steps, err := profileSteps(req)
 	if err != nil {
 		return err
 	}
-	skip, err := findSteps("--skip", req.Skip, req.Profile)
-	if err != nil {
-		return err
-	}
-	var all, filling []runner.Step // the latter fill the duration
-	var selected []bool
-	for i, name := range req.Profile.Steps {
-		at := slices.Index(StepNames(), name)
-		if at < 0 {
-			return fmt.Errorf("profile %s: unknown step %q%s; expected one of %s",
-				req.Profile.Name, name, suggest.Hint(name, StepNames()), strings.Join(StepNames(), ", "))
-		}
-		kind := stepKinds[at]
-		if kind.only != nil && !kind.only(req.Profile.Workload) {
-			continue
-		}
-		s := kind.step(req)
-		chosen := (only == nil || slices.Contains(only, i)) && !slices.Contains(skip, i)
-		runs := chosen && (!req.AllowLive || s.Probe.Info().RateLimited)
-		all, selected = append(all, s), append(selected, runs)
-		if req.Duration > 0 && runs || req.Duration == 0 && kind.only == nil {
-			filling = append(filling, s)
-		}
-	}
-	scale := scaleTo(req, filling)
-	for i, s := range all {
-		s = scale(s)
-		described := s.Describe()
-		if described.Skipped = !selected[i]; selected[i] {
-			c.Steps = append(c.Steps, s)
-		}
+	scale := scaleFor(req, stepsWithinDuration(req, steps))
+	for _, s := range steps {
+		step := scale.apply(s.Step)
+		described := step.Describe()
+		described.Skipped = !s.selected
 		c.Run.Steps = append(c.Run.Steps, described)
+		if s.selected {
+			c.Steps = append(c.Steps, step)
+		}
 	}
 	if !slices.ContainsFunc(c.Steps, func(s runner.Step) bool { return s.Rounds > 0 }) {
 		return fmt.Errorf("no steps to run: the canary only watches the others, and --allow-live permits only " +
 			"fsync and a light workload")
 	}
 	return nil
+}
+
+// profileSteps returns the steps of the profile that apply to its workload, and marks those that req selects.
+func profileSteps(req Request) ([]profileStep, error) {
+	only, err := findSteps("--probe", req.Only, req.Profile)
+	if err != nil {
+		return nil, err
+	}
+	skip, err := findSteps("--skip", req.Skip, req.Profile)
+	if err != nil {
+		return nil, err
+	}
+	var steps []profileStep
+	for i, name := range req.Profile.Steps {
+		kind, err := findStepKind(name)
+		if err != nil {
+			return nil, fmt.Errorf("profile %s: %w", req.Profile.Name, err)
+		}
+		if kind.only != nil && !kind.only(req.Profile.Workload) {
+			continue
+		}
+		s := profileStep{Step: kind.step(req), extra: kind.only != nil}
+		requested := only == nil || slices.Contains(only, i)
+		s.selected = requested && !slices.Contains(skip, i)
+		if s.selected && req.AllowLive { // beside live data, only a limited load is safe
+			s.selected = s.Probe.Info().RateLimited
+		}
+		steps = append(steps, s)
+	}
+	return steps, nil
+}
+
+// stepsWithinDuration returns the steps that together should take the duration of the run. The user's
+// duration is for the selected steps. The profile's is for all of its regular steps, so that skipping one
+// saves time.
+func stepsWithinDuration(req Request, steps []profileStep) (within []runner.Step) {
+	for _, s := range steps {
+		inUserDuration := req.Duration > 0 && s.selected
+		inProfileDuration := req.Duration == 0 && !s.extra
+		if inUserDuration || inProfileDuration {
+			within = append(within, s.Step)
+		}
+	}
+	return within
 }
 
 // findSteps returns the positions in p of the steps that a flag names.
@@ -165,27 +197,52 @@ func findSteps(flag string, names []string, p *profiles.Profile) (positions []in
 	return positions, nil
 }
 
-// scaleTo returns a function that scales the rounds of a step, so that steps fill the duration of the run.
-func scaleTo(req Request, steps []runner.Step) func(runner.Step) runner.Step {
+// roundScale has the factors by which the rounds of every step are scaled.
+type roundScale struct {
+	length float64 // for the duration of a round
+	count  float64 // for the number of rounds
+}
+
+// The rounds of a soak are defined for one hour. Their number grows with the hours within these factors, and
+// beyond them their length changes instead. A short soak thus keeps enough rounds to show a change, and a
+// long one few enough for the result file.
+const (
+	minSoakCountFactor = 0.5
+	maxSoakCountFactor = 6
+)
+
+// lengthTolerance is the relative change below which rounds keep their defined length.
+const lengthTolerance = 0.05
+
+// scaleFor returns the scale with which steps take the duration of the run.
+func scaleFor(req Request, steps []runner.Step) roundScale {
 	duration := float64(cmp.Or(req.Duration, time.Duration(req.Profile.Duration)))
-	length, count := 1.0, 1.0 // the factors for the length and the number of the rounds
-	if total, measuring := runner.PlannedTime(steps); req.Profile.Soak {
-		// A short soak keeps enough rounds to show a change, and a long one few enough for the result file.
+	total, measuring := runner.PlannedTime(steps)
+	scale := roundScale{length: 1, count: 1}
+	if req.Profile.Soak {
 		hours := duration / float64(time.Hour)
-		count = min(6, max(0.5, hours))
-		length = hours / count
+		scale.count = max(minSoakCountFactor, hours)
+		scale.count = min(maxSoakCountFactor, scale.count)
+		scale.length = hours / scale.count
 	} else if measuring > 0 {
-		// Setup does not shrink with the rounds. If it leaves too little, they get half of their share.
-		length = max(1+(duration-float64(total))/float64(measuring), duration/float64(total)/2)
+		// Setup takes a fixed time, so the rounds absorb the whole difference from the duration. If that
+		// leaves them too little, they get half of what scaling everything in proportion would give.
+		absorbing := 1 + (duration-float64(total))/float64(measuring)
+		proportional := duration / float64(total)
+		scale.length = max(absorbing, proportional/2)
 	}
-	if math.Abs(length-1) < 0.05 {
-		length = 1
+	if math.Abs(scale.length-1) < lengthTolerance {
+		scale.length = 1
 	}
-	return func(s runner.Step) runner.Step {
-		s.Rounds = int(math.Ceil(float64(s.Rounds) * count))
-		s.Duration, s.Warmup = scaled(s.Duration, length), scaled(s.Warmup, min(1, length))
-		return s
-	}
+	return scale
+}
+
+// apply returns s with scaled rounds. Their warm-up may shrink, but does not grow.
+func (r roundScale) apply(s runner.Step) runner.Step {
+	s.Rounds = int(math.Ceil(float64(s.Rounds) * r.count))
+	s.Duration = scaled(s.Duration, r.length)
+	s.Warmup = scaled(s.Warmup, min(1, r.length))
+	return s
 }
 
 // scaled multiplies d, and rounds it up to milliseconds.
@@ -193,13 +250,14 @@ func scaled(d time.Duration, factor float64) time.Duration {
 	return time.Duration(math.Ceil(float64(d)*factor/float64(ms))) * ms
 }
 
-// addThresholds adds those of the profile that apply, and then the user's. One that no step measures is an
-// error, unless it is inherited.
+// addThresholds adds the profile's thresholds that apply to the workload, and then the user's. A threshold on
+// a metric that no step measures is an error, unless the profile has only inherited it.
 func (c *Prepared) addThresholds(req Request) error {
 	for _, t := range req.Profile.Thresholds {
-		measured, unsupported := c.Run.StepOf(t.Metric).Name != "", unsupportedReason(t, req.Server)
+		measured := c.Run.StepOf(t.Metric).Name != ""
+		unsupported := unsupportedReason(t, req.Server)
 		switch {
-		case !t.When.Holds(c.Run.Workload), !measured && t.Inherited:
+		case !t.When.Holds(c.Run.Workload), !measured && t.Inherited: // it does not apply
 		case !measured:
 			return fmt.Errorf("profile %s: threshold %q: no step measures %s with this workload",
 				req.Profile.Name, t, t.Metric)
@@ -218,9 +276,10 @@ func (c *Prepared) addThresholds(req Request) error {
 	return c.Run.Override(req.Thresholds...)
 }
 
-// MinVolumeSize returns the size of the smallest new volume on which the check can run.
+// MinVolumeSize returns the bytes of the smallest new volume on which the check can run.
 func (c *Prepared) MinVolumeSize() (float64, error) {
-	need, reserve := runner.MinimumFootprint(c.Steps), c.Runner.Reserve
+	need := runner.MinimumFootprint(c.Steps)
+	reserve := c.Runner.Reserve
 	return capacity.ScratchSize(need.Bytes, need.Files, reserve.Bytes, reserve.Fraction)
 }
 
@@ -229,11 +288,13 @@ var runSteps = runner.Runner.Run
 
 // run runs the steps. With failFast, it ends once a failure is certain.
 func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Run, error) {
-	r, stoppedEarly := c.Runner, false
+	r := c.Runner
+	stoppedEarly := false
 	if failFast {
 		r.Failed = func(rec *results.Recording) (certain bool, suspect string) {
-			stoppedEarly, suspect = evaluate.CertainFailure(c.result(rec))
-			return stoppedEarly, suspect
+			certain, suspect = evaluate.CertainFailure(c.result(rec))
+			stoppedEarly = certain
+			return certain, suspect
 		}
 	}
 	if !r.Soak {
@@ -248,14 +309,16 @@ func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Run, error)
 	return run, nil
 }
 
-// result returns the run with what the runner has recorded. Steps that the runner did not get, and
-// rounds that c.Run has already, stay.
+// result returns a copy of c.Run merged with the runner's recording. It keeps the steps that the runner was
+// not given, and the rounds that a trial has reused from the plan's check.
 func (c *Prepared) result(rec *results.Recording) *results.Run {
 	run := c.Run
-	run.Recording, run.Steps = *rec, slices.Clone(c.Run.Steps)
+	run.Recording = *rec
+	run.Steps = slices.Clone(c.Run.Steps)
 	run.Rounds = slices.Concat(c.Run.Rounds, rec.Rounds)
 	for _, ran := range rec.Steps {
-		run.Steps[slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.Name == ran.Name })] = ran
+		i := slices.IndexFunc(run.Steps, func(s results.Step) bool { return s.Name == ran.Name })
+		run.Steps[i] = ran
 	}
 	return &run
 }

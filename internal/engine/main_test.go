@@ -40,7 +40,8 @@ func wantUsageError(t *testing.T, err error, want string) {
 // parsedProfiles has the results of loadProfile, by its arguments.
 var parsedProfiles sync.Map
 
-// loadProfile returns a copy of a built-in profile, extended by the given text. It parses each profile only once.
+// loadProfile returns a copy of a built-in profile, extended by the given text. It parses each profile only
+// once.
 func loadProfile(t *testing.T, name, extension string) *profiles.Profile {
 	t.Helper()
 	key := [2]string{name, extension}

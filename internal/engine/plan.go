@@ -22,16 +22,19 @@ import (
 )
 
 const (
-	// planTimeFactor is the most time that a plan may take, as a multiple of its check's.
+	// planTimeFactor is the most time that a plan may take, as a multiple of the time of its check.
 	planTimeFactor = 4
-	// A trial runs the workload and the cluster for this share of their time in the check, and for at least
-	// minTrial, in which a rate can be measured.
-	trialShare, minTrial = 0.4, 3 * time.Second
+	// trialShare is the length of a trial's workload and cluster rounds, as a share of their length in the
+	// check.
+	trialShare = 0.4
+	// minTrial is the length below which a trial does not shorten those rounds, so that they can measure a
+	// rate.
+	minTrial = 3 * time.Second
 	// predictedTrials is the number of trials for each boundary after which the search only bisects.
 	predictedTrials = 3
 )
 
-// Plan checks the workload of req, and then runs trials with multiples of it. compareSync adds one with
+// Plan checks the workload of req, and then runs trials with multiples of it. compareSync adds a trial with
 // the other sync mode. req.Duration is the time of the whole plan. An error means that the check
 // has no result.
 func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, error) {
@@ -41,14 +44,19 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 	if !req.Host.Qualifies() {
 		return nil, cmderr.Usagef("measuring the capacity of a volume needs Linux; plan --requirements works everywhere")
 	}
-	began, limit := time.Now(), req.Duration
+	began := time.Now()
+	planDuration := req.Duration
 	req.Duration /= planTimeFactor
 	check, err := Prepare(req)
 	if err != nil {
 		return nil, err
 	}
-	p := &planner{req: req, deadline: began.Add(cmp.Or(limit, planTimeFactor*check.Runner.TimeLimit))}
-	p.later = 2 * time.Duration(check.Run.Profile.Duration)
+	timeLimit := cmp.Or(planDuration, planTimeFactor*check.Runner.TimeLimit)
+	p := &planner{
+		req:         req,
+		deadline:    began.Add(timeLimit),
+		pendingTime: 2 * time.Duration(check.Run.Profile.Duration),
+	}
 	check.Runner.Observe = p.observer("")
 	run, err := check.run(ctx, false)
 	if err != nil {
@@ -66,7 +74,8 @@ type planner struct {
 	req      Request
 	plan     results.Plan
 	deadline time.Time
-	later    time.Duration // the estimated time of the trials that have not begun
+	// pendingTime is the estimated time of the trials that have not begun, for the progress line.
+	pendingTime time.Duration
 	// withCluster is set if real servers did not pass the check, so that each trial needs them.
 	withCluster bool
 }
@@ -74,47 +83,62 @@ type planner struct {
 // runTrials runs all trials, unless the check has shown that they would be of no use.
 func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 	check := &p.plan.Check
-	v, c := capacity.OfPlan(&p.plan)
-	complete := v.Demand != nil && len(check.SkippedSteps()) == 0
-	if c.Blocker != nil || !complete || check.HasIncident(endingIncidents...) {
+	verdict, limits := capacity.OfPlan(&p.plan) // so far, its only trial is the check
+	complete := verdict.Demand != nil && len(check.SkippedSteps()) == 0
+	if limits.Blocker != nil || !complete || check.HasIncident(endingIncidents...) {
 		return
 	}
-	p.withCluster = slices.ContainsFunc(c.Trials[0].Problems, func(f evaluate.Finding) bool {
+	p.withCluster = slices.ContainsFunc(limits.Trials[0].Problems, func(f evaluate.Finding) bool {
 		return check.StepOf(f.Metric()).Measures(metrics.PublishAck)
 	})
-	p.plan.Unfinished = !p.search(ctx, c.Trials)
+	p.plan.Unfinished = !p.search(ctx, limits.Trials)
 	if compareSync {
 		p.compareSync(ctx)
 	}
 }
 
-// endingIncidents are those after which no trial may run. Any other may be the effect of an overload.
+// endingIncidents are the incidents after which no trial may run. Any other kind may be the effect of an
+// overload.
 var endingIncidents = []results.IncidentKind{results.Stalled, results.VolumeError, results.Full, results.Interrupted}
 
-// search finds the highest load that passes, and then the highest that does not fail. trials has the result of
-// the check. It reports whether it got to the end.
+// If a check fails or is inconclusive while it uses less than mostlyUnused of the volume, a single
+// disturbance may be the cause. The search then first tries retryLevel, so that it is not kept below the
+// workload.
+const (
+	mostlyUnused = 0.5
+	retryLevel   = 2
+)
+
+// search finds the highest load that passes, and then the highest that passes or warns. trials has the result
+// of the check. It reports false if it had to stop because a trial did not finish.
 func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished bool) {
 	w := p.plan.Check.Workload
-	top := highestLevel(func(factor float64) bool { return p.shortage(w.Scaled(factor)) == "" })
-	p.plan.MachineLimit = p.shortage(w.Scaled(factorAt(top + 1)))
-	add := func(level int) bool {
+	topLevel := highestLevel(func(factor float64) bool { return p.shortage(w.Scaled(factor)) == "" })
+	p.plan.MachineLimit = p.shortage(w.Scaled(factorAt(topLevel + 1)))
+	tryLevel := func(level int) (finished bool) {
 		trial := p.try(ctx, w, factorAt(level))
-		if trial != nil {
-			p.plan.Trials, trials = append(p.plan.Trials, *trial), append(trials, capacity.OfTrial(*trial))
+		if trial == nil {
+			return false
 		}
-		return trial != nil
+		p.plan.Trials = append(p.plan.Trials, *trial)
+		trials = append(trials, capacity.OfTrial(*trial))
+		return true
 	}
-	// One disturbance must not keep the search below the workload while most of the volume is unused.
-	const higher = 2
-	if check := trials[0]; check.Status > results.Warn && check.Used < 0.5 && top >= higher && !add(higher) {
-		return false
+
+	check := trials[0]
+	maybeDisturbed := check.Status > results.Warn && check.Used < mostlyUnused
+	if maybeDisturbed && topLevel >= retryLevel {
+		if !tryLevel(retryLevel) {
+			return false
+		}
 	}
 	for _, miss := range []results.Status{results.Warn, results.Inconclusive} {
 		for n := 0; capacity.Limits(trials).Contradiction == nil; n++ {
-			level, more := nextLevel(trials, miss, top, n < predictedTrials)
+			level, more := nextLevel(trials, miss, topLevel, n < predictedTrials)
 			if !more {
 				break
-			} else if !add(level) {
+			}
+			if !tryLevel(level) {
 				return false
 			}
 		}
@@ -122,21 +146,25 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 	return true
 }
 
-// compareSync runs the workload as given with sync always, or with the default if it has that.
+// compareSync runs the unscaled workload with the other sync mode: the default interval if the workload has
+// sync always, and otherwise sync always.
 func (p *planner) compareSync(ctx context.Context) {
 	w := p.plan.Check.Workload
 	if w.Server.SyncAlways() {
 		w.Server.SyncInterval = 0
-	} else if w.Server.SyncInterval = workload.SyncAlways; !w.WaitsForFsync() {
-		p.note("sync_interval was not compared, because streams with persist_mode async ignore it")
-		return
+	} else {
+		w.Server.SyncInterval = workload.SyncAlways
+		if !w.WaitsForFsync() {
+			p.note("sync_interval was not compared, because streams with persist_mode async ignore it")
+			return
+		}
 	}
 	p.plan.OtherSync = p.try(ctx, w, 1)
 }
 
 // shortage returns the resource of the machine that is too small for a trial of all of w, or "".
 func (p *planner) shortage(w workload.Workload) measure.Resource {
-	c, err := p.prepare(w)
+	c, err := p.prepareTrial(w)
 	if err != nil {
 		return "" // the trial reports it
 	}
@@ -144,7 +172,7 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 	for _, s := range c.Steps {
 		s, _ = s.Fit(limits)
 		switch info := s.Probe.Info(); {
-		case info.Fraction > 0:
+		case info.Fraction > 0: // only a part of the workload would run
 			return info.LimitedBy
 		case limits.Memory > 0 && info.TotalMemory(limits.ServersInMemory) > limits.Memory:
 			return measure.ResourceMemory
@@ -155,35 +183,35 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 	return ""
 }
 
-// prepare returns a check of w that runs only the steps under load, and has the rounds of the others from
-// the plan's check. Three servers on one machine run only a small load, so a trial has them only where they decide.
-func (p *planner) prepare(w workload.Workload) (*Prepared, error) {
-	req, profile := p.req, *p.req.Profile
-	req.Profile, profile.Workload = &profile, w
-	// With another sync mode, a step may be absent. Its thresholds then do not apply.
-	profile.Thresholds, req.Thresholds = slices.Clone(profile.Thresholds), nil
-	for i := range profile.Thresholds {
-		profile.Thresholds[i].Inherited = true
-	}
-	c, err := Prepare(req)
+// prepareTrial returns a check of w that runs only the steps under load. For the other steps, it reuses the
+// rounds of the plan's check.
+func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
+	c, err := Prepare(p.trialRequest(w))
 	if err != nil {
 		return nil, err
 	}
-	all := c.Steps
-	c.Steps, c.Run.Steps = nil, nil
-	for _, s := range all {
-		described, isCluster := s.Describe(), s.Probe.Info().RunsCluster()
-		switch {
-		case !described.UnderLoad():
+	// Three servers on one machine can run only a small load, so a trial has them only where they decide.
+	needsCluster := w.WaitsForFsync() || p.withCluster
+	checkSteps := c.Steps
+	c.Steps = nil
+	c.Run.Steps = nil
+	for _, s := range checkSteps {
+		described := s.Describe()
+		if !described.UnderLoad() {
 			c.Run.Steps = append(c.Run.Steps, described)
 			c.Run.Rounds = append(c.Run.Rounds, reusableRounds(&p.plan.Check, described)...)
 			continue
-		case isCluster && !w.WaitsForFsync() && !p.withCluster:
-			continue
-		case isCluster, described.Measures(metrics.Backlog):
-			s.Duration = max(min(s.Duration, minTrial), scaled(s.Duration, trialShare))
 		}
-		c.Steps, c.Run.Steps = append(c.Steps, s), append(c.Run.Steps, s.Describe())
+		isCluster := s.Probe.Info().RunsCluster()
+		if isCluster && !needsCluster {
+			continue
+		}
+		if isCluster || described.Measures(metrics.Backlog) {
+			shortest := min(s.Duration, minTrial)
+			s.Duration = max(shortest, scaled(s.Duration, trialShare))
+		}
+		c.Steps = append(c.Steps, s)
+		c.Run.Steps = append(c.Run.Steps, s.Describe())
 	}
 	c.Run.Thresholds = profiles.Override(c.Run.Thresholds, w.Rate(), p.req.Thresholds...)
 	c.Run.Thresholds = slices.DeleteFunc(c.Run.Thresholds, func(t profiles.Threshold) bool {
@@ -192,8 +220,25 @@ func (p *planner) prepare(w workload.Workload) (*Prepared, error) {
 	return c, nil
 }
 
-// reusableRounds returns the rounds of a step of the check that a trial can use. The trial has its own canary, so
-// it could not tell which rounds of a capacity fell into a stall.
+// trialRequest returns the plan's request with the workload w. With another sync mode a step may be absent,
+// and Prepare would reject the thresholds on its metrics. The profile's thresholds are therefore marked as
+// inherited, and the user's are left for prepareTrial to add.
+func (p *planner) trialRequest(w workload.Workload) Request {
+	profile := *p.req.Profile
+	profile.Workload = w
+	profile.Thresholds = slices.Clone(profile.Thresholds)
+	for i := range profile.Thresholds {
+		profile.Thresholds[i].Inherited = true
+	}
+	req := p.req
+	req.Profile = &profile
+	req.Thresholds = nil
+	return req
+}
+
+// reusableRounds returns the rounds of one of the check's steps that a trial can use. For IOPS and
+// throughput, these are only the rounds that the check's evaluation used: a trial has its own canary, so it
+// could not tell which of the check's rounds overlapped a stall.
 func reusableRounds(check *results.Run, step results.Step) (rounds measure.Rounds) {
 	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
 		if step.Measures(m) {
@@ -206,18 +251,15 @@ func reusableRounds(check *results.Run, step results.Step) (rounds measure.Round
 	return rounds
 }
 
-// try runs a trial at factor times w, until its first certain failure. It returns nil, after a note if that is
-// news, if the trial has no result or an incident has ended the plan.
+// try runs a trial at factor times w, until its first certain failure. It returns nil if the trial did not
+// finish, and records why. After an incident has ended the plan, it runs nothing and returns nil.
 func (p *planner) try(ctx context.Context, w workload.Workload, factor float64) *results.Trial {
-	w = w.Scaled(factor)
-	name := fmt.Sprintf("at %s msg/s", units.FormatValue(w.Rate(), units.Count))
-	if w.Server != p.plan.Check.Workload.Server {
-		name += " with sync_interval=" + w.Server.SyncInterval.String()
-	}
 	if len(p.plan.Incidents) > 0 {
 		return nil
 	}
-	run, err := p.run(ctx, w, name)
+	w = w.Scaled(factor)
+	name := p.trialName(w)
+	run, err := p.runTrial(ctx, w, name)
 	if err != nil {
 		if ctx.Err() != nil {
 			interrupted := results.Incident{Kind: results.Interrupted, At: time.Now().UTC(), Detail: ctx.Err().Error()}
@@ -232,27 +274,47 @@ func (p *planner) try(ctx context.Context, w workload.Workload, factor float64) 
 		}
 	}
 	trial := &results.Trial{Factor: factor, Run: *run}
-	toolError := slices.IndexFunc(run.Incidents, func(in results.Incident) bool {
-		return in.Kind == results.ToolError || in.Kind == results.OutOfMemory
-	})
-	switch failed := capacity.OfTrial(*trial).Status == results.Fail; {
-	case len(p.plan.Incidents) > 0:
-		p.note("the run ended before the trial %s had finished", name)
-	case toolError >= 0 && !failed:
-		p.note("the trial %s had an error: %s", name, run.Incidents[toolError].Detail)
-	case run.HasIncident(results.OutOfTime) && !failed:
-		p.note("the trial %s did not finish: %v", name, errNoTime)
-	default:
-		return trial
+	if reason := p.whyUnfinished(trial, name); reason != "" {
+		p.note("%s", reason)
+		return nil
 	}
-	return nil
+	return trial
+}
+
+// trialName returns the words that identify a trial of w in progress lines and notes, such as "at 500 msg/s".
+func (p *planner) trialName(w workload.Workload) string {
+	name := fmt.Sprintf("at %s msg/s", units.FormatValue(w.Rate(), units.Count))
+	if w.Server != p.plan.Check.Workload.Server {
+		name += " with sync_interval=" + w.Server.SyncInterval.String()
+	}
+	return name
+}
+
+// whyUnfinished returns the note for a trial whose result cannot be used, or "". A trial that has failed is
+// usable even if it also had an error or ran out of time.
+func (p *planner) whyUnfinished(trial *results.Trial, name string) string {
+	if len(p.plan.Incidents) > 0 {
+		return fmt.Sprintf("the run ended before the trial %s had finished", name)
+	}
+	if capacity.OfTrial(*trial).Status == results.Fail {
+		return ""
+	}
+	for _, in := range trial.Run.Incidents {
+		if in.Kind == results.ToolError || in.Kind == results.OutOfMemory {
+			return fmt.Sprintf("the trial %s had an error: %s", name, in.Detail)
+		}
+	}
+	if trial.Run.HasIncident(results.OutOfTime) {
+		return fmt.Sprintf("the trial %s did not finish: %v", name, errNoTime)
+	}
+	return ""
 }
 
 var errNoTime = errors.New("no time was left; use a longer --duration")
 
-// run runs the steps of a trial of w.
-func (p *planner) run(ctx context.Context, w workload.Workload, name string) (*results.Run, error) {
-	c, err := p.prepare(w)
+// runTrial runs the steps of a trial of w. It returns errNoTime if they would not end before the deadline.
+func (p *planner) runTrial(ctx context.Context, w workload.Workload, name string) (*results.Run, error) {
+	c, err := p.prepareTrial(w)
 	if err != nil {
 		return nil, err
 	}
@@ -261,18 +323,23 @@ func (p *planner) run(ctx context.Context, w workload.Workload, name string) (*r
 	if left < planned {
 		return nil, errNoTime
 	}
-	p.later = max(planned, p.later-planned) // the number of trials is unknown, so one more is always expected
-	c.Runner.TimeLimit, c.Runner.Searched, c.Runner.Observe, c.Runner.Notes = left, true, p.observer(name), nil
+	// The number of trials is unknown, so at least one more is always expected.
+	p.pendingTime = max(planned, p.pendingTime-planned)
+	c.Runner.TimeLimit = left
+	c.Runner.Searched = true // the check has already looked for live data
+	c.Runner.Observe = p.observer(name)
+	c.Runner.Notes = nil
 	return c.run(ctx, true)
 }
 
-// observer returns a function that reports the progress of one run as that of the whole plan.
+// observer returns a function that reports the progress of one run as progress of the whole plan. trial is
+// the name of the trial, or "" for the check.
 func (p *planner) observer(trial string) func(runner.Progress) {
 	return func(progress runner.Progress) {
 		if trial != "" && progress.Step != "" {
 			progress.Step += " " + trial
 		}
-		progress.Remaining = min(progress.Remaining+p.later, time.Until(p.deadline))
+		progress.Remaining = min(progress.Remaining+p.pendingTime, time.Until(p.deadline))
 		repeatsWarning := trial != "" && progress.Note != "" && slices.Contains(p.plan.Check.Notes, progress.Note)
 		if observe := p.req.Observe; observe != nil && !repeatsWarning {
 			observe(progress)

@@ -8,19 +8,32 @@ import (
 	"storebench/results/capacity"
 )
 
-// The loads of the trials are levels of one fixed series, so that two plans choose among the same ones. Level 0
-// is the workload as given, and each further one is about a quarter higher.
+// The loads of the trials are levels of one fixed series, so that two plans choose among the same ones. Level
+// 0 is the workload as given, and each further one is about a quarter higher.
+//
+//	level   -10  -1   0  1     2    3  ...  9  10
+//	factor  0.1  0.8  1  1.25  1.6  2  ...  8  10
 const minLevel, maxLevel = -30, 50
 
-// factorAt returns the multiple of the workload at a level: the R10 preferred numbers of ISO 3.
+// decadeFactors are the factors of the levels 0 to 9: the R10 preferred numbers of ISO 3.
+var decadeFactors = [10]float64{1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8}
+
+// stepDown is the number of levels by which the search descends while no lower load is known to suffice. Four
+// levels down is 40% of the load.
+const stepDown = 4
+
+// factorAt returns the multiple of the workload at a level.
 func factorAt(level int) float64 {
 	decade := math.Floor(float64(level) / 10)
-	return []float64{1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8}[level-10*int(decade)] * math.Pow(10, decade)
+	position := level - 10*int(decade)
+	return decadeFactors[position] * math.Pow(10, decade)
 }
 
-// highestLevel returns the highest level whose factor is ok, or else minLevel-1. ok must hold for all below it.
+// highestLevel returns the highest level whose factor is ok, or minLevel-1 if there is none. If a factor is
+// ok, all lower factors must be too.
 func highestLevel(ok func(factor float64) bool) int {
-	return minLevel - 1 + sort.Search(maxLevel-minLevel+1, func(i int) bool { return !ok(factorAt(minLevel + i)) })
+	okLevels := sort.Search(maxLevel-minLevel+1, func(i int) bool { return !ok(factorAt(minLevel + i)) })
+	return minLevel + okLevels - 1
 }
 
 // levelOf returns the highest level that does not exceed a factor.
@@ -28,10 +41,12 @@ func levelOf(factor float64) int {
 	return highestLevel(func(f float64) bool { return f <= factor })
 }
 
-// nextLevel returns the level to try in order to find where the verdict becomes miss, or false once two
-// adjacent levels show that. top is the highest that the machine can run. With predict, it goes by the headroom
-// of the last trial, which mostly takes two trials. Otherwise it bisects.
-func nextLevel(trials []capacity.Trial, miss results.Status, top int, predict bool) (int, bool) {
+// nextLevel returns the level to try next in the search for the load at which the verdict becomes miss or
+// worse. more is false once two adjacent levels bracket that load. top is the highest level that the machine
+// can run. With predict, the level comes from the headroom of the last trial, which mostly finds the load in
+// two trials. Otherwise the search bisects.
+func nextLevel(trials []capacity.Trial, miss results.Status, top int, predict bool) (level int, more bool) {
+	// The untried levels lie strictly between low and high.
 	below, above := capacity.Bracket(trials, miss)
 	low, high := minLevel-1, top+1
 	if below != nil {
@@ -40,26 +55,31 @@ func nextLevel(trials []capacity.Trial, miss results.Status, top int, predict bo
 	if above != nil {
 		high = min(high, levelOf(above.Factor))
 	}
-	level := (low + high) / 2
-	if below == nil {
-		level = high - 4 // 40% of the load
+
+	predicted := predictedFactor(trials[len(trials)-1], miss)
+	refuted := above != nil && predicted >= above.Factor
+	switch {
+	case predict && predicted > 0 && !refuted:
+		level = levelOf(predicted)
+	case below == nil:
+		level = high - stepDown
+	default:
+		level = (low + high) / 2
 	}
-	if factor := predicted(trials[len(trials)-1], miss); predict && factor > 0 {
-		if refuted := above != nil && factor >= above.Factor; !refuted {
-			level = levelOf(factor)
-		}
-	}
-	return min(max(level, low+1), high-1), high-low > 1
+	level = max(level, low+1)
+	level = min(level, high-1)
+	return level, high-low > 1
 }
 
-// predicted returns the factor at which the first resource of a trial would miss, or 0 if that is unknown.
-func predicted(t capacity.Trial, miss results.Status) float64 {
+// predictedFactor returns the multiple of the plan's workload at which the scarcest resource of a trial would
+// warn (if miss is Warn) or fail. It returns 0 if that is unknown.
+func predictedFactor(t capacity.Trial, miss results.Status) float64 {
 	lowest := math.Inf(1)
 	for _, h := range t.Resources {
 		switch {
-		case h.IsTime() && h.AtLeast: // it timed out
+		case h.IsTime() && h.AtLeast: // an operation timed out, so its latency is unknown
 			return 0
-		case h.Saturation: // the verdict does not change there
+		case h.Saturation: // the resource is used up at h.Ratio, but no threshold is missed
 		case miss == results.Warn:
 			lowest = min(lowest, h.Ratio)
 		case h.Limit > 0:

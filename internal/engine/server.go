@@ -15,13 +15,15 @@ import (
 )
 
 // ResolveServer fills in the settings of s that follow from its version, on a machine with the given CPUs.
-// The note explains a size of the I/O semaphore that depends on more than the version, and is otherwise empty.
+// The note explains a size of the I/O semaphore that depends on more than the version, and is otherwise
+// empty.
 func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
 	if s.Version != "" {
-		s.FixedSemaphore, s.FsyncPerMessage = !natsfs.HasMaxConcurrentIO(s.Version), !natsfs.BatchesFsyncs(s.Version)
+		s.FixedSemaphore = !natsfs.HasMaxConcurrentIO(s.Version)
+		s.FsyncPerMessage = !natsfs.BatchesFsyncs(s.Version)
 	}
 	switch {
-	case s.Semaphore > 0:
+	case s.Semaphore > 0: // already set
 	case s.Version == "":
 		s.Semaphore = natsfs.DefaultConcurrentIO
 	default:
@@ -30,7 +32,8 @@ func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
 	return note, err
 }
 
-// ResolveMemory gives the server of w the memory of the host, if it has none and its random reads depend on that.
+// ResolveMemory assumes that the server has the host's memory, if w specifies none. It does so only for a
+// workload with random reads, whose cache misses depend on the memory.
 func ResolveMemory(w *workload.Workload, host system.Host) {
 	if w.Server.Memory == 0 && w.HasRandomReads() {
 		w.Server.Memory = units.Size(host.UsableMemory())
@@ -45,7 +48,8 @@ func hasFixedSemaphore(binary runner.Server) bool {
 
 // clusterNotes returns the caveats about options of the test cluster that have no effect on steps.
 func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) (notes []string) {
-	if !slices.ContainsFunc(steps, func(s runner.Step) bool { return s.Probe.Info().RunsCluster() }) {
+	runsCluster := slices.ContainsFunc(steps, func(s runner.Step) bool { return s.Probe.Info().RunsCluster() })
+	if !runsCluster {
 		if r.MemoryDir != "" {
 			notes = append(notes, "--memory-dir is ignored: no selected step runs a cluster")
 		}
@@ -53,7 +57,8 @@ func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) 
 			notes = append(notes, "no selected step runs a cluster, so --nats-server only sets the server version")
 		}
 	} else if hasFixedSemaphore(r.Server) {
-		if size, _, _ := natsfs.DefaultSemaphoreSize(r.Server.Version, r.Host.CPUs); size != server.Semaphore {
+		size, _, _ := natsfs.DefaultSemaphoreSize(r.Server.Version, r.Host.CPUs)
+		if size != server.Semaphore {
 			notes = append(notes, fmt.Sprintf("nats-server %s does not support max_concurrent_io: "+
 				"the cluster runs with its fixed I/O semaphore size of %d", r.Server.Version, size))
 		}
@@ -64,15 +69,19 @@ func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) 
 // unsupportedReason returns why a threshold cannot be evaluated with the binary of the test cluster, or "".
 // For example, a quiet log proves nothing about pauses shorter than those that the server logs.
 func unsupportedReason(t profiles.Threshold, binary runner.Server) string {
-	switch m := t.Metric; {
-	case binary.Program == "":
+	if binary.Program == "" { // the embedded server supports every threshold
+		return ""
+	}
+	m := t.Metric
+	needsRaftz := m == metrics.ReplicaLag || m == metrics.PendingEntries
+	switch {
 	case m == metrics.ReadloopPause && t.Value < probes.MinLoggedPause.Seconds():
 		return fmt.Sprintf("nats-server logs only pauses of %v or longer; shorter ones need the embedded server",
 			probes.MinLoggedPause)
 	case m == metrics.LeaderTransfer && !natsfs.HasPreferredLeader(binary.Version):
 		return fmt.Sprintf("nats-server %s ignores the preferred leader, so leader transfer cannot be timed",
 			binary.Version)
-	case (m == metrics.ReplicaLag || m == metrics.PendingEntries) && !natsfs.HasRaftz(binary.Version):
+	case needsRaftz && !natsfs.HasRaftz(binary.Version):
 		return fmt.Sprintf("nats-server %s has no /raftz endpoint to report Raft progress", binary.Version)
 	}
 	return ""

@@ -2,11 +2,13 @@ package engine
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles"
@@ -16,16 +18,17 @@ import (
 // stepKind is a step that a profile can name.
 type stepKind struct {
 	name string
-	// quick applies to a screening profile, and soak to one that repeats its rounds for hours.
-	// Both default to full.
+	// full has the rounds of an ordinary profile, quick of a screening profile, and soak of one hour of a
+	// soak. quick and soak default to full.
 	full, quick, soak rounds
 	setup             time.Duration // see runner.Step
-	// only, if set, restricts the step to some workloads. It then adds to the duration of its profile.
+	// only, if set, restricts the step to some workloads. The step's time then adds to the profile's
+	// duration.
 	only  func(workload.Workload) bool
 	probe func(Request) probes.Probe
 }
 
-// rounds says how often and how long a step measures, before that is scaled to the duration of the run.
+// rounds is how often and how long a step measures, before that is scaled to the duration of the run.
 type rounds struct {
 	count            int
 	duration, warmup time.Duration
@@ -33,7 +36,7 @@ type rounds struct {
 
 const ms = time.Millisecond
 
-// stepKinds has every step of check and plan.
+// stepKinds has every step of check and plan. Rounds are written as {count, duration, warm-up}.
 var stepKinds = []stepKind{
 	{name: "canary", probe: func(Request) probes.Probe { return &probes.Canary{} }},
 	{
@@ -72,7 +75,7 @@ var stepKinds = []stepKind{
 		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 2 * time.Second,
 	},
 	{
-		// Its samples take as long as they do.
+		// The probe does a fixed amount of work, so the duration of its round is only nominal.
 		name: "startup", probe: startupProbe,
 		full: rounds{1, ms, 0}, setup: 3 * time.Second,
 	},
@@ -81,11 +84,12 @@ var stepKinds = []stepKind{
 		full: rounds{1, 4 * time.Second, 300 * ms}, quick: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
 	{
-		// The cluster of a profile that needs one only where real servers decide the rate.
+		// This replaces the cluster step in a profile that runs real servers only if messages wait for
+		// fsyncs.
 		name: "publish-rate", probe: clusterProbe, only: workload.Workload.WaitsForFsync,
 		full: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
-	// A catch-up takes as long as it does. Its stream shrinks until it is expected to fit the round.
+	// A catch-up runs to its end. Its stream is shrunk until the catch-up is expected to fit the round.
 	{name: "catchup", probe: catchupProbe, full: rounds{3, 95 * time.Second, 500 * ms}, setup: clusterSetup},
 }
 
@@ -100,8 +104,20 @@ func StepNames() (names []string) {
 	return names
 }
 
-// indexOfName finds a step or a probe. It ignores case, dashes and underscores, so that the name of a
-// metric or of a function of nats-server, such as WriteFullState, also matches.
+// findStepKind returns the step with exactly the given name.
+func findStepKind(name string) (stepKind, error) {
+	names := StepNames()
+	i := slices.Index(names, name)
+	if i < 0 {
+		return stepKind{}, fmt.Errorf("unknown step %q%s; expected one of %s",
+			name, suggest.Hint(name, names), strings.Join(names, ", "))
+	}
+	return stepKinds[i], nil
+}
+
+// indexOfName returns the index of a step or a probe in names, or -1. It ignores case, dashes, underscores
+// and spaces, so that the name of a metric or of a function of nats-server, such as WriteFullState, also
+// matches.
 func indexOfName(names []string, name string) int {
 	fold := strings.NewReplacer("-", "", "_", "", " ", "")
 	return slices.IndexFunc(names, func(known string) bool {
@@ -123,16 +139,24 @@ func (k stepKind) step(req Request) runner.Step {
 	}
 }
 
-// The fsyncs per second of each writer, and the most of all writers together beside live data. A soak uses
-// few, so that it is the workload that spends the volume's burst credit.
-const fsyncRate, soakFsyncRate, maxLiveFsyncRate = 200, 20, 100
+// Rates of the fsync step, in fsyncs per second.
+const (
+	// fsyncRate is the rate of each writer.
+	fsyncRate = 200
+	// soakFsyncRate replaces fsyncRate in a soak. It is low, so that the workload spends the volume's burst
+	// credit rather than this step.
+	soakFsyncRate = 20
+	// maxLiveFsyncRate limits all writers together beside live data.
+	maxLiveFsyncRate = 100
+)
 
 func fsyncProbe(req Request) probes.Probe {
 	p := &probes.Fsync{Size: probes.SmallWrite, Concurrency: req.concurrency(), Rate: fsyncRate}
 	if req.Profile.Soak {
 		p.Rate = soakFsyncRate
 	}
-	if p.Rate *= float64(p.Concurrency); req.AllowLive {
+	p.Rate *= float64(p.Concurrency)
+	if req.AllowLive {
 		p.Rate = min(p.Rate, maxLiveFsyncRate)
 	}
 	return p
@@ -153,10 +177,13 @@ func writeFullStateProbe(req Request) probes.Probe {
 	return &probes.WriteFullState{Stores: stores, Subjects: probes.MostSubjects(req.Profile.Workload)}
 }
 
-// stallProbe does not encrypt, so that the state file is as small as the one in the outage.
+// maxStallStreams limits the stores of the write-full-state-stall step.
+const maxStallStreams = 4
+
+// stallProbe does not encrypt, so that the state file is as small as in the outage that the step reproduces.
 func stallProbe(req Request) probes.Probe {
 	w := req.Profile.Workload
-	stores := probes.Stores{Server: w.Server, Streams: min(w.StreamCount(), 4), Size: stateMessageSize}
+	stores := probes.Stores{Server: w.Server, Streams: min(w.StreamCount(), maxStallStreams), Size: stateMessageSize}
 	stores.Server.Cipher = ""
 	return &probes.WriteFullStateStall{Stores: stores}
 }
@@ -174,7 +201,8 @@ func clusterProbe(req Request) probes.Probe {
 	return &probes.Cluster{Workload: req.Profile.Workload.Clone(), MaxStored: 32 << 20, Maintenance: true}
 }
 
-// outageStreamSize is that of the stream whose catch-up took 77 GB of memory.
+// outageStreamSize is the default size for a catch-up. In the outage, the catch-up of a stream this large
+// took 77 GB of memory.
 const outageStreamSize units.Size = 9e9
 
 func catchupProbe(req Request) probes.Probe {
