@@ -25,21 +25,22 @@ type Row struct {
 	results.Cell
 	Latency measure.Percentiles
 	Mean    *float64
-	// Rate is the operations per second, as the mean of Rates, which has those of the rounds.
+	// Rate is the mean of Rates, which has the operations per second of each round.
 	Rate  *float64
 	Rates []float64
 	// SemaphoreWait is the time spent waiting for the I/O semaphore per operation, from nats-server's own
 	// counters.
 	SemaphoreWait *float64
-	// CPUShare is the share of its usable CPUs that the probe kept busy, from 0 to 1. An operation can use one.
+	// CPUShare is the share of its usable CPUs that the probe kept busy, from 0 to 1. Each concurrent
+	// operation can use at most one CPU.
 	CPUShare *float64
 
 	means []float64 // the mean latency of each round that has one
 }
 
 // The size of the I/O semaphore matters if a smaller one makes the mean latency MinSemaphoreFactor
-// times as long, and longer by MinSemaphoreDelay seconds. That delay is the one at which check reports a
-// backlog. A few of them in a row, such as the two writes of a vote, approach Raft's 1 s heartbeat interval.
+// times as long, and longer by MinSemaphoreDelay seconds. At that delay, check reports a backlog. A few
+// such delays in a row, as in the two writes of a vote, approach Raft's 1 s heartbeat interval.
 const (
 	MinSemaphoreFactor = 2
 	MinSemaphoreDelay  = 0.25
@@ -76,76 +77,108 @@ func Tables(b *results.Bench) (tables []Table) {
 	return tables
 }
 
-// CPUBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves room for
+// CPUBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves a margin for
 // the kernel's threads and for the last operations of a round.
 const CPUBoundShare = 0.75
 
 // CPUBound reports whether the CPUs limited the cell, rather than the volume.
 func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBoundShare }
 
-// newRow summarizes the rounds of a cell.
+// newRow summarizes the rounds of a cell. It ignores the rounds without operations.
 func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	readings := rounds.Readings(cell.Metric)
 	row := Row{Cell: cell, Latency: readings.Percentiles(), Mean: measure.Finite(readings.Merged().Mean())}
-	var cpus []float64
-	for i, r := range rounds {
-		d := rounds[i : i+1].Readings(cell.Metric).Merged() // of all stream groups
-		if d.Count()+d.Lost() == 0 {
+	var active measure.Rounds
+	for _, r := range rounds {
+		latencies := measure.Rounds{r}.Readings(cell.Metric).Merged() // of all stream groups
+		if latencies.Count()+latencies.Lost() == 0 {
 			continue
 		}
-		rate := d.Rate(r.Elapsed)
-		if cell.Metric == metrics.LastChecksum { // a round also drops the page cache and reads warm
-			rate = float64(cell.Concurrency) / rounds[i:i+1].Readings(metrics.LastChecksumBatch).Median()
-		}
-		if measure.Finite(rate) != nil {
+		active = append(active, r)
+		if rate := roundRate(cell, r, latencies); measure.Finite(rate) != nil {
 			row.Rates = append(row.Rates, rate)
 		}
-		if d.Count() > 0 {
-			row.means = append(row.means, d.Mean())
+		if latencies.Count() > 0 {
+			row.means = append(row.means, latencies.Mean())
 		}
-		if cpu := r.System.CPU; cpu != nil && cpu.Used > 0 {
-			cpus = append(cpus, cpu.Used)
-		}
+	}
+	row.Rate = measure.Finite(measure.Mean(row.Rates))
+	row.SemaphoreWait = semaphoreWait(active, float64(row.Latency.Count))
+	row.CPUShare = cpuShare(active, cell.Concurrency, host)
+	return row
+}
+
+// roundRate returns the operations per second of one round, which has the given latencies.
+func roundRate(cell results.Cell, r measure.Round, latencies *measure.Distribution) float64 {
+	if cell.Metric == metrics.LastChecksum {
+		// The elapsed time includes dropping the page cache and warm reads, so use the time of a cold batch.
+		batchSeconds := measure.Rounds{r}.Readings(metrics.LastChecksumBatch).Median()
+		return float64(cell.Concurrency) / batchSeconds
+	}
+	return latencies.Rate(r.Elapsed)
+}
+
+// semaphoreWait returns the seconds per operation that rounds waited for the I/O semaphore, or nil if no
+// round has the counters.
+func semaphoreWait(rounds measure.Rounds, operations float64) *float64 {
+	perOperation := 0.0
+	measured := false
+	for _, r := range rounds {
 		if waits := r.System.Semaphore; waits != nil {
-			row.SemaphoreWait = new(*cmp.Or(row.SemaphoreWait, new(0.0)) + waits.Seconds/float64(row.Latency.Count))
+			perOperation += waits.Seconds / operations
+			measured = true
+		}
+	}
+	if !measured {
+		return nil
+	}
+	return &perOperation
+}
+
+// cpuShare returns the mean share of the usable CPUs that rounds kept busy, or nil if that was not measured.
+func cpuShare(rounds measure.Rounds, concurrency int, host system.Host) *float64 {
+	var busy []float64
+	for _, r := range rounds {
+		if cpu := r.System.CPU; cpu != nil && cpu.Used > 0 {
+			busy = append(busy, cpu.Used)
 		}
 	}
 	usable := host.UsableCPUs()
-	if cell.Concurrency > 0 { // an operation keeps at most one CPU busy
-		usable = min(usable, float64(cell.Concurrency))
+	if concurrency > 0 { // an operation keeps at most one CPU busy
+		usable = min(usable, float64(concurrency))
 	}
-	row.Rate, row.CPUShare = measure.Finite(measure.Mean(row.Rates)), measure.Finite(min(1, measure.Mean(cpus)/usable))
-	return row
+	return measure.Finite(min(1, measure.Mean(busy)/usable))
 }
 
 // semaphorePairs returns the measured rows with the smallest and the largest semaphore, for each combination
 // of the other settings that has two.
 func semaphorePairs(rows []Row) (pairs [][2]Row) {
 	measured := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Latency.Count == 0 })
-	others := func(r Row) results.Settings {
+	otherSettings := func(r Row) results.Settings {
 		r.Semaphore = 0
 		return r.Settings
 	}
-	order := func(a, b Row) int { return a.Semaphore - b.Semaphore }
-	for _, line := range results.GroupBy(measured, others) {
-		if len(line) > 1 {
-			pairs = append(pairs, [2]Row{slices.MinFunc(line, order), slices.MaxFunc(line, order)})
+	bySemaphore := func(a, b Row) int { return a.Semaphore - b.Semaphore }
+	for _, sameLoad := range results.GroupBy(measured, otherSettings) {
+		if len(sameLoad) > 1 {
+			pairs = append(pairs, [2]Row{slices.MinFunc(sameLoad, bySemaphore), slices.MaxFunc(sameLoad, bySemaphore)})
 		}
 	}
 	return pairs
 }
 
 // semaphoreEffect compares the smallest semaphore size with the largest at each load, and returns the
-// comparison that shows the most. It returns nil for a benchmark of one size.
+// comparison with the largest effect. It returns nil for a benchmark of one size.
 func semaphoreEffect(rows []Row) *SemaphoreEffect {
 	var effects []SemaphoreEffect
 	for _, pair := range semaphorePairs(rows) {
-		effects = append(effects, SemaphoreEffect{pair[0], pair[1], semaphoreOutcome(pair[0], pair[1])})
+		small, large := pair[0], pair[1]
+		effects = append(effects, SemaphoreEffect{Small: small, Large: large, Outcome: semaphoreOutcome(small, large)})
 	}
 	varies := slices.ContainsFunc(rows, func(r Row) bool { return r.Semaphore != rows[0].Semaphore })
 	for _, r := range rows {
-		if r.Latency.Count == 0 && varies { // it may have been the slow one
-			effects = append(effects, SemaphoreEffect{r, r, SemaphoreInconclusive})
+		if r.Latency.Count == 0 && varies { // a cell without a result may have been the slow one
+			effects = append(effects, SemaphoreEffect{Small: r, Large: r, Outcome: SemaphoreInconclusive})
 		}
 	}
 	if effects == nil {
@@ -156,18 +189,24 @@ func semaphoreEffect(rows []Row) *SemaphoreEffect {
 
 // semaphoreOutcome returns whether the semaphore of small delayed its operations by enough to matter.
 func semaphoreOutcome(small, large Row) SemaphoreOutcome {
-	var evidence bool // that the semaphore caused a large difference
-	switch {
-	case large.Mean == nil || large.Latency.Incomplete > 0 || small.SemaphoreWait == nil:
-	case small.Latency.Incomplete > 0: // a timeout ends the cell's rounds, and waits that did not end are not counted
-		evidence = *small.SemaphoreWait > 0 && small.Latency.Max != nil && muchSlower(*small.Latency.Max, *large.Mean)
-	case small.Mean == nil || !muchSlower(*small.Mean, *large.Mean):
-		return SemaphoreIrrelevant
-	case min(len(small.means), len(large.means)) > 1:
-		repeated := muchSlower(slices.Min(small.means), slices.Max(large.means))
-		evidence = repeated && *small.SemaphoreWait >= MinSemaphoreDelay
+	if large.Mean == nil || large.Latency.Incomplete > 0 || small.SemaphoreWait == nil {
+		return SemaphoreInconclusive
 	}
-	if evidence {
+	if small.Latency.Incomplete > 0 {
+		// A timeout ends the cell's rounds, and the counters omit waits that did not end. Any wait therefore
+		// counts as evidence, and the max latency stands in for the mean.
+		slow := small.Latency.Max != nil && muchSlower(*small.Latency.Max, *large.Mean)
+		if slow && *small.SemaphoreWait > 0 {
+			return SemaphoreMatters
+		}
+		return SemaphoreInconclusive
+	}
+	if small.Mean == nil || !muchSlower(*small.Mean, *large.Mean) {
+		return SemaphoreIrrelevant
+	}
+	severalRounds := len(small.means) > 1 && len(large.means) > 1
+	slowInEveryRound := severalRounds && muchSlower(slices.Min(small.means), slices.Max(large.means))
+	if slowInEveryRound && *small.SemaphoreWait >= MinSemaphoreDelay {
 		return SemaphoreMatters
 	}
 	return SemaphoreInconclusive
@@ -186,25 +225,29 @@ func compareEffects(a, b SemaphoreEffect) int {
 		}
 		return *e.Small.Mean - *e.Large.Mean
 	}
-	return cmp.Or(slices.Index(outcomes, a.Outcome)-slices.Index(outcomes, b.Outcome), cmp.Compare(delay(a), delay(b)))
+	byOutcome := slices.Index(outcomes, a.Outcome) - slices.Index(outcomes, b.Outcome)
+	return cmp.Or(byOutcome, cmp.Compare(delay(a), delay(b)))
 }
 
 // MostAffected returns the largest effect of the size of the I/O semaphore, or nil if no probe was measured
 // with two sizes.
 func MostAffected(tables []Table) (most *SemaphoreEffect) {
 	for _, t := range tables {
-		if t.Semaphore != nil && (most == nil || compareEffects(*t.Semaphore, *most) > 0) {
+		if t.Semaphore == nil {
+			continue
+		}
+		if most == nil || compareEffects(*t.Semaphore, *most) > 0 {
 			most = t.Semaphore
 		}
 	}
 	return most
 }
 
-// defaultSemaphore is max_concurrent_io in every nats-server that has the setting.
+// defaultSemaphore is the default max_concurrent_io in every nats-server that has the setting.
 const defaultSemaphore = 4096
 
-// RecommendedSemaphore returns the value to set max_concurrent_io to: the default, unless a size of at least
-// that was measured to be much slower than a larger one.
+// RecommendedSemaphore returns the value to set max_concurrent_io to. That is the default, unless the
+// default or a larger size was much slower than the largest size measured, which is then recommended.
 func RecommendedSemaphore(tables []Table) int {
 	size := defaultSemaphore
 	for _, t := range tables {

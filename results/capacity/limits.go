@@ -11,36 +11,43 @@ import (
 )
 
 // Limits returns the capacity that some trials show. As in MLRsearch (draft-ietf-bmwg-mlrsearch), the lowest
-// load that missed counts, even if the next one did not miss.
+// load that missed a threshold bounds the capacity, even if the next higher load missed none.
 func Limits(trials []Trial) *Capacity {
 	c := &Capacity{Trials: slices.SortedStableFunc(slices.Values(trials), byFactor)}
-	if c.Contradiction = contradiction(c.Trials); c.Contradiction != nil {
+	c.Contradiction = contradiction(c.Trials)
+	if c.Contradiction != nil {
 		return c
 	}
 	if passing, _ := Bracket(trials, results.Warn); passing != nil {
 		c.Recommended = &passing.Load
 	}
-	highest, end := Bracket(trials, results.Inconclusive)
-	if highest != nil {
-		c.Limit = &highest.Load
+	sustained, unsustained := Bracket(trials, results.Inconclusive)
+	if sustained != nil {
+		c.Limit = &sustained.Load
 	}
-	if c.LimitAtLeast = end == nil || end.Status != results.Fail; c.LimitAtLeast && end != nil {
-		c.MachineLimit = end.MachineLimit
+	switch {
+	case unsustained == nil:
+		c.LimitAtLeast = true
+	case unsustained.Status != results.Fail:
+		c.LimitAtLeast = true
+		c.MachineLimit = unsustained.MachineLimit
 	}
 	return c
 }
 
 func byFactor(a, b Trial) int { return cmp.Compare(a.Factor, b.Factor) }
 
-// Bracket returns the trial of the lowest load with the verdict miss or a worse one, and that of the highest load
-// below it. Either may be nil. An inconclusive trial does not count if a higher load passed or warned.
+// Bracket returns the two trials between which the verdict becomes miss or worse. above has the lowest load
+// with such a verdict, and below has the highest load under that. Either may be nil. An inconclusive trial is
+// ignored if a higher load passed or warned.
 func Bracket(trials []Trial, miss results.Status) (below, above *Trial) {
 	trials = slices.SortedStableFunc(slices.Values(trials), byFactor)
 	sustained := func(t Trial) bool { return t.Status <= results.Warn }
 	for i, t := range trials {
 		if t.Status == results.Inconclusive && slices.ContainsFunc(trials[i:], sustained) {
 			continue
-		} else if t.Status >= miss {
+		}
+		if t.Status >= miss {
 			return below, &t
 		}
 		below = &t
@@ -48,15 +55,18 @@ func Bracket(trials []Trial, miss results.Status) (below, above *Trial) {
 	return below, nil
 }
 
-// clearlyHigher is a ratio of two loads that are not adjacent in the search. Adjacent ones differ by less than a
-// latency varies.
+// clearlyHigher is the ratio from which two loads are not adjacent in the search. Adjacent loads differ by
+// less than a latency varies between runs.
 const clearlyHigher = 1.5
 
 // contradiction returns a load that warned or failed, and a clearly higher one with a better verdict, or nil.
 func contradiction(ascending []Trial) []Load {
 	for i, low := range ascending {
+		if low.Status == results.Inconclusive {
+			continue
+		}
 		for _, high := range ascending[i+1:] {
-			better := high.Status < min(low.Status, results.Inconclusive) && low.Status != results.Inconclusive
+			better := high.Status < low.Status && high.Status < results.Inconclusive
 			if better && high.Factor >= clearlyHigher*low.Factor {
 				return []Load{low.Load, high.Load}
 			}
@@ -65,8 +75,9 @@ func contradiction(ascending []Trial) []Load {
 	return nil
 }
 
-// estimateLimit returns the msg/s at which the volume would fail by the shares that the trials used: the median
-// of their estimates, within what the trials have shown. It is 0 if none measured a share.
+// estimateLimit extrapolates from each trial's Used to the msg/s at which the volume would fail. It returns
+// the median, but no more than a rate that failed and no less than c.Limit. It returns 0 if no trial has a
+// Used.
 func (c *Capacity) estimateLimit() float64 {
 	var rates []float64
 	for _, t := range c.Trials {

@@ -20,11 +20,11 @@ type Order struct {
 	Requirements
 	// SizeKnown reports whether Size covers every stream.
 	SizeKnown bool `json:"size_known"`
-	// Restart is that on a volume with exactly the required IOPS and throughput.
+	// Restart is the restart on a volume with exactly the required IOPS and throughput.
 	Restart Restart `json:"restart"`
 	// Volumes has each volume type, by vendor.
 	Volumes []Volume `json:"volume_types"`
-	// Unmodeled are the thresholds of the user's that only a measurement can evaluate.
+	// Unmodeled are the user's thresholds that only a measurement can evaluate.
 	Unmodeled []profiles.Threshold `json:"unmodeled_thresholds,omitempty"`
 }
 
@@ -78,8 +78,8 @@ func (o Order) With(fits ...Fit) []Volume {
 	return slices.DeleteFunc(slices.Clone(o.Volumes), func(v Volume) bool { return !slices.Contains(fits, v.Fit) })
 }
 
-// NewOrder returns the order for w and the thresholds that apply to it. It returns an error if no volume can be
-// shown to meet a threshold of the user's.
+// NewOrder returns the order for w and the thresholds that apply to it. It returns an error if no volume can
+// be shown to meet one of the user's thresholds.
 func NewOrder(w workload.Workload, thresholds []profiles.Threshold) (Order, error) {
 	s := newSizing(w, thresholds)
 	if err := s.checkStartupGoals(); err != nil {
@@ -100,7 +100,8 @@ func NewOrder(w workload.Workload, thresholds []profiles.Threshold) (Order, erro
 	return order, nil
 }
 
-// checkStartupGoals returns an error for a start-up time that does not depend on the volume alone.
+// checkStartupGoals returns an error for a user's threshold on a start-up time that no volume can be shown to
+// meet, because the size of the streams is unknown or the CPUs alone take too long.
 func (s sizing) checkStartupGoals() error {
 	for _, goal := range s.startupGoals() {
 		t := goal.threshold
@@ -114,28 +115,30 @@ func (s sizing) checkStartupGoals() error {
 		if t.Metric == metrics.Startup {
 			remedy = "shorten duplicate_window"
 		}
-		return fmt.Errorf("no volume can meet %q: the server reads %s, and two CPUs alone need about %s s to process that. "+
-			"Allow more time, or %s", t, units.Size(goal.job.Bytes).Human(),
-			units.FormatValue(roundUp(s.cpuSeconds(t.Metric), 2), units.Count), remedy)
+		cpuSeconds := roundUp(s.cpuSeconds(t.Metric), 2)
+		return fmt.Errorf("no volume can meet %q: the server reads %s, "+
+			"and two CPUs alone need about %s s to process that. Allow more time, or %s",
+			t, units.Size(goal.job.Bytes).Human(), units.FormatValue(cpuSeconds, units.Count), remedy)
 	}
 	return nil
 }
 
-// blameThreshold returns an error for the first threshold of the user's that rules out every volume type, or nil if the
-// workload does so by itself.
+// blameThreshold adds the user's thresholds one at a time, and returns an error for the first that rules out
+// every volume type. It returns nil if the workload rules them out by itself.
 func (s sizing) blameThreshold() error {
-	trial := s
-	trial.thresholds = slices.DeleteFunc(slices.Clone(s.thresholds), func(t profiles.Threshold) bool { return t.Custom })
-	if !anySuffices(trial.volumes()) {
+	isCustom := func(t profiles.Threshold) bool { return t.Custom }
+	relaxed := s
+	relaxed.thresholds = slices.DeleteFunc(slices.Clone(s.thresholds), isCustom)
+	if !anySuffices(relaxed.volumes()) {
 		return nil
 	}
 	for _, t := range s.thresholds {
 		if !t.Custom {
 			continue
 		}
-		trial.thresholds = append(trial.thresholds, t)
-		if !anySuffices(trial.volumes()) {
-			r := trial.requirements()
+		relaxed.thresholds = append(relaxed.thresholds, t)
+		if !anySuffices(relaxed.volumes()) {
+			r := relaxed.requirements()
 			return fmt.Errorf("no cloud volume can meet %q: that would take %s IOPS and %s. Relax the threshold", t,
 				units.FormatValue(r.IOPS.Required, units.Count),
 				units.FormatValue(r.Throughput.Required, units.BytesPerSecond))
@@ -148,7 +151,7 @@ func anySuffices(volumes []Volume) bool {
 	return slices.ContainsFunc(volumes, func(v Volume) bool { return v.Fit != Insufficient })
 }
 
-// models reports whether a need derives from t.
+// models reports whether the sizing takes t into account: whether t, as the only threshold, decides any need.
 func (s sizing) models(t profiles.Threshold) bool {
 	s.thresholds = []profiles.Threshold{t}
 	r := s.requirements()
@@ -162,7 +165,8 @@ func (s sizing) volumes() []Volume {
 	size := int64(s.size().Required)
 	var volumes []Volume
 	for _, t := range volumetype.All() {
-		// Provisioning adds nothing to a baseline that suffices. The types are sorted, so the baseline comes first.
+		// A type NAME-provisioned is left out if its baseline type NAME suffices. The types are sorted, so
+		// the baseline has been evaluated by now.
 		baseline := strings.TrimSuffix(t.Name, "-provisioned")
 		baselineSuffices := slices.ContainsFunc(volumes, func(v Volume) bool {
 			return v.Name == baseline && v.Fit != Insufficient
@@ -179,8 +183,8 @@ func (s sizing) volumes() []Volume {
 	return slices.Concat(vendors...)
 }
 
-// volumeNeed returns the needs in the form in which each type compares them with its own limits. Short peaks may use
-// burst credits, and a start-up may trade IOPS for throughput.
+// volumeNeed returns the needs in the form in which each type compares them with its own limits. Short peaks
+// may use burst credits, and a start-up may trade IOPS for throughput.
 func (s sizing) volumeNeed() volumetype.Need {
 	iops := largest(s.iopsNeeds()...)
 	throughput := largest(s.throughputNeeds()...)
@@ -212,11 +216,15 @@ func (s sizing) volumeNeed() volumetype.Need {
 
 // volume returns the smallest volume of type t that meets need and has size bytes.
 func (s sizing) volume(t volumetype.Type, need volumetype.Need, size int64) Volume {
-	v := Volume{Name: t.Name, Title: t.Title, Vendor: t.Vendor, ThroughputUnit: t.ThroughputUnit, preference: t.Preference}
+	v := Volume{
+		Name: t.Name, Title: t.Title, Vendor: t.Vendor, ThroughputUnit: t.ThroughputUnit, preference: t.Preference,
+	}
 	order, shortfall := t.Order(need, size)
 	if shortfall != nil {
 		v.Fit = Insufficient
-		v.Shortfall = &Shortfall{string(shortfall.Quantity), shortfall.Offered, shortfall.Required}
+		v.Shortfall = &Shortfall{
+			Quantity: string(shortfall.Quantity), Offered: shortfall.Offered, Required: shortfall.Required,
+		}
 		return v
 	}
 	limits := order.Limits
@@ -237,14 +245,15 @@ func (s sizing) volume(t volumetype.Type, need volumetype.Need, size int64) Volu
 	return v
 }
 
-// A volume is oversized at more than maxSizeFactor times the size of the smallest one of its vendor, which is the step
-// between two Azure tiers. Up to negligibleSize, the difference in price does not matter.
+// A volume is oversized at more than maxSizeFactor times the size of its vendor's smallest volume. That
+// factor is the step between two Azure tiers. Up to negligibleSize, the difference in price does not matter.
 const (
 	maxSizeFactor  = 2
 	negligibleSize = 16 << 30
 )
 
-// recommend marks the oversized volumes of one vendor, and the most preferred of the others.
+// recommend marks the oversized volumes of one vendor, and recommends the most preferred of the others. A
+// type with preference 0 is never recommended.
 func recommend(volumes []Volume) {
 	var candidates []*Volume
 	for i, v := range volumes {
@@ -269,5 +278,6 @@ func recommend(volumes []Volume) {
 
 // sizeIsKnown reports whether something bounds every stream of w, even while its consumers are stopped.
 func sizeIsKnown(w workload.Workload) bool {
-	return !slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool { return g.SizeBasis() == workload.Unbounded })
+	isUnbounded := func(g workload.StreamGroup) bool { return g.SizeBasis() == workload.Unbounded }
+	return !slices.ContainsFunc(w.Streams, isUnbounded)
 }

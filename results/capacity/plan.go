@@ -20,12 +20,12 @@ type Capacity struct {
 	// Recommended is the highest load that passed, below any that did not. It is nil if there is none, if
 	// Blocker or Contradiction is set, or if the search ended before it had tried the next higher load.
 	Recommended *Load `json:"recommended"`
-	// Limit is the highest load that passed or warned, below any other; nil if there is none. LimitAtLeast reports
-	// that no trial failed right above it.
+	// Limit is the highest load that passed or warned, below any that did neither; nil if there is none.
+	// LimitAtLeast reports that Limit is only a lower bound, because no trial failed right above it.
 	Limit        *Load `json:"limit"`
 	LimitAtLeast bool  `json:"limit_at_least"`
-	// MachineLimit is the resource of the machine that gave out before the volume failed, if one did.
-	// EstimatedLimit is then the volume's limit in msg/s, from the shares that the trials used. It was not run.
+	// MachineLimit is the resource of the machine that ran out before the volume failed, if one did.
+	// EstimatedLimit is then the volume's limit in msg/s, extrapolated from the shares that the trials used.
 	MachineLimit   measure.Resource `json:"machine_limit,omitempty"`
 	EstimatedLimit float64          `json:"estimated_limit,omitempty"`
 
@@ -53,19 +53,21 @@ type Trial struct {
 	Load         `json:"load"`
 	SyncInterval workload.SyncInterval `json:"sync_interval"`
 	Seconds      float64               `json:"seconds"` // for which the workload was to run
-	// Status is the verdict of check, without the warnings that no load changes, such as of fsync latency. Unless
-	// the volume failed, it is inconclusive if MachineLimit is set.
+	// Status is the verdict of check, without the warnings that do not depend on the load, such as about
+	// fsync latency. Unless the volume failed, it is inconclusive if MachineLimit is set.
 	Status results.Status `json:"status"`
 	// MachineLimit is the resource of the machine that caused a miss, or let only a part of the load run.
 	MachineLimit measure.Resource `json:"machine_limit,omitempty"`
-	// Problems are the findings that decided Status, the most important first. Those that the CPUs caused are last.
+	// Problems are the findings that decided Status, the most important first. Findings that the CPUs
+	// caused are last.
 	Problems []evaluate.Finding `json:"problems,omitempty"`
-	// Bottleneck is the first of them that warned or failed because of the volume, if any.
+	// Bottleneck is the first of Problems that warned or failed because of the volume, if any.
 	Bottleneck *evaluate.Finding `json:"-"`
-	// Shares are those of the volume that the load used, by metrics.Share metric.
+	// Shares are the fractions of the volume's capacity that the load used, by metric, such as
+	// metrics.IOPSShare.
 	Shares map[metrics.Metric]float64 `json:"shares,omitempty"`
-	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs, each as a
-	// fraction of where it fails.
+	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs. Each
+	// counts as a fraction of the value at which it fails, so the volume is expected to fail at a Used of 1.
 	Used float64 `json:"-"`
 
 	Run       *results.Run        `json:"-"`
@@ -73,54 +75,73 @@ type Trial struct {
 	Resources []evaluate.Headroom `json:"-"`
 }
 
-// OfPlan returns the verdict of a plan, which is that of its check unless the trials went wrong, and the
-// capacity that they show.
+// OfPlan returns the verdict of a plan and the capacity that its trials show. The verdict is that of the
+// plan's check, made worse by an incident in a trial, and at best inconclusive if no load can be recommended.
 func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	check := &plan.Check
 	v := evaluate.Run(check)
-	trials := []Trial{summarize(check, 1, v)}
+	checkTrial := summarize(check, 1, v)
+	trials := []Trial{checkTrial}
 	for _, t := range plan.Trials {
 		trials = append(trials, OfTrial(t))
 	}
 	for _, f := range evaluate.Incidents(check, plan.Incidents) {
-		v.Findings, v.Status = append(v.Findings, f), max(v.Status, f.Outcome.Status())
+		v.Findings = append(v.Findings, f)
+		v.Status = max(v.Status, f.Outcome.Status())
 	}
-	c, blocked := Limits(trials), blocker(check, v)
-	v.Resources, v.Headroom = nil, nil // the trials replace these extrapolations
-	if blocked != nil {
-		return v, &Capacity{Blocker: blocked, Trials: c.Trials}
+	blocker := findBlocker(check, v)
+	// The trials replace the check's extrapolations.
+	v.Resources = nil
+	v.Headroom = nil
+
+	c := searchResult(plan, trials)
+	if blocker != nil {
+		return v, &Capacity{Blocker: blocker, Trials: c.Trials}
 	}
-	passed, missed := Bracket(trials, results.Warn)
-	_, end := Bracket(trials, results.Inconclusive)
-	switch {
-	case plan.Unfinished && (passed == nil || missed == nil || missed.Factor >= clearlyHigher*passed.Factor):
-		c = &Capacity{Trials: c.Trials} // the highest load that passed may be far below the capacity
-	case plan.Unfinished:
-		c.LimitAtLeast, c.MachineLimit = true, ""
-	case end == nil && c.Limit != nil:
+	if plan.OtherSync != nil {
+		c.SyncModes = []Trial{checkTrial, OfTrial(*plan.OtherSync)}
+	}
+	if c.Recommended == nil && v.Status <= results.Warn {
+		v.Status = results.Inconclusive
+		noLoad := evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive}
+		v.Findings = append(v.Findings, noLoad)
+	}
+	return v, c
+}
+
+// searchResult returns the Limits of a plan's trials, corrected for a search that ended early or that reached
+// the largest load the machine can run.
+func searchResult(plan *results.Plan, trials []Trial) *Capacity {
+	c := Limits(trials)
+	if plan.Unfinished {
+		passed, missed := Bracket(trials, results.Warn)
+		wideGap := passed == nil || missed == nil || missed.Factor >= clearlyHigher*passed.Factor
+		if wideGap { // the highest load that passed may be far below the capacity
+			return &Capacity{Trials: c.Trials}
+		}
+		c.LimitAtLeast = true
+		c.MachineLimit = ""
+		return c
+	}
+	if _, unsustained := Bracket(trials, results.Inconclusive); unsustained == nil && c.Limit != nil {
 		c.MachineLimit = plan.MachineLimit
 	}
 	if c.MachineLimit != "" {
 		c.EstimatedLimit = c.estimateLimit()
 	}
-	if plan.OtherSync != nil {
-		c.SyncModes = []Trial{trials[0], OfTrial(*plan.OtherSync)}
-	}
-	if c.Recommended == nil && v.Status <= results.Warn {
-		v.Status = results.Inconclusive
-		v.Findings = append(v.Findings, evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive})
-	}
-	return v, c
+	return c
 }
 
-// blocker returns a problem of a check that no lower load solves, or nil.
-func blocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
+// findBlocker returns a problem of a check that no lower load solves, or nil.
+func findBlocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 	overloaded := len(v.Resources) > 0 && v.Resources[0].Ratio < 1
 	for _, f := range v.Problems() {
 		unsafe := f.AboutDurability() && v.Durability.Risk() > 0
-		// A short trial can miss a stall that the volume has by itself.
-		stalls := f.Metric() == metrics.IOStall && !overloaded
-		if unsafe || f.Outcome == evaluate.Failed && (stalls || !dependsOnLoad(run, f)) {
+		// A stall without an overload is the volume's own. A short trial could miss it, and pass by chance.
+		stallsByItself := f.Metric() == metrics.IOStall && !overloaded
+		atAnyLoad := stallsByItself || !dependsOnLoad(run, f)
+		failsAtAnyLoad := f.Outcome == evaluate.Failed && atAnyLoad
+		if unsafe || failsAtAnyLoad {
 			return &f
 		}
 	}
@@ -139,40 +160,62 @@ func OfTrial(t results.Trial) Trial { return summarize(&t.Run, t.Factor, evaluat
 func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 	w := run.Workload
 	t := Trial{
-		Load:         Load{factor, w.Rate(), w.StreamCount(), w.ConsumerCount(), w.StoreSize()},
-		SyncInterval: w.Server.SyncInterval, Seconds: run.StepOf(metrics.Backlog).Seconds, Status: results.Pass,
-		Run: run, Findings: v.Findings, Resources: v.Resources,
+		Load: Load{
+			Factor: factor, Rate: w.Rate(), Streams: w.StreamCount(), Consumers: w.ConsumerCount(),
+			Store: w.StoreSize(),
+		},
+		SyncInterval: w.Server.SyncInterval,
+		Seconds:      run.StepOf(metrics.Backlog).Seconds,
+		Status:       results.Pass,
+		Run:          run,
+		Findings:     v.Findings,
+		Resources:    v.Resources,
 	}
-	var byCPUs []evaluate.Finding
-	for _, f := range v.Problems() {
-		switch status := f.Outcome.Status(); {
-		case f.Reason == evaluate.Saturated: // the overload has a finding of its own
-		case dependsOnLoad(run, f) && f.LimitedByCPUs():
-			t.MachineLimit, byCPUs = measure.ResourceCPUs, append(byCPUs, f)
-		case status >= results.Inconclusive, dependsOnLoad(run, f):
-			t.Status, t.Problems = max(t.Status, status), append(t.Problems, f)
-			if t.Bottleneck == nil && (status == results.Warn || status == results.Fail) {
-				t.Bottleneck = &f
-			}
-		}
-	}
-	// Steps are left out after a failure or a timeout, which has a finding of its own.
-	t.Problems = slices.DeleteFunc(append(t.Problems, byCPUs...), func(f evaluate.Finding) bool {
-		return f.Outcome == evaluate.NotMeasured || byCPUs != nil && f.IsIncident(results.Aborted)
-	})
+	t.addProblems(v.Problems())
 	if v.Demand != nil {
 		t.addShares(*v.Demand)
-		if v.Demand.Fraction < 1 {
+		if v.Demand.Fraction < 1 { // only a part of the workload ran
 			t.MachineLimit = v.Demand.LimitedBy
 		}
 	}
-	if t.MachineLimit != "" || v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0 {
+	incomplete := v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0
+	if t.MachineLimit != "" || incomplete {
 		t.Status = max(t.Status, results.Inconclusive)
 	}
 	return t
 }
 
-// addShares sets Shares and Used. A share without a threshold is taken to fail at 100%.
+// addProblems sets Problems, Status and Bottleneck from the problems of the trial's verdict. A problem that
+// the CPUs caused sets MachineLimit instead of Status. A warning that does not depend on the load is left
+// out.
+func (t *Trial) addProblems(problems []evaluate.Finding) {
+	var causedByCPUs []evaluate.Finding
+	for _, f := range problems {
+		status := f.Outcome.Status()
+		switch {
+		case f.Reason == evaluate.Saturated: // the overload has a finding of its own
+		case dependsOnLoad(t.Run, f) && f.LimitedByCPUs():
+			t.MachineLimit = measure.ResourceCPUs
+			causedByCPUs = append(causedByCPUs, f)
+		case status >= results.Inconclusive, dependsOnLoad(t.Run, f):
+			t.Status = max(t.Status, status)
+			t.Problems = append(t.Problems, f)
+			missed := status == results.Warn || status == results.Fail
+			if missed && t.Bottleneck == nil {
+				t.Bottleneck = &f
+			}
+		}
+	}
+	t.Problems = append(t.Problems, causedByCPUs...)
+	// Drop mere consequences. Steps go unmeasured after a failure or a timeout, which has a finding of its
+	// own.
+	t.Problems = slices.DeleteFunc(t.Problems, func(f evaluate.Finding) bool {
+		abortedByCPUs := causedByCPUs != nil && f.IsIncident(results.Aborted)
+		return f.Outcome == evaluate.NotMeasured || abortedByCPUs
+	})
+}
+
+// addShares sets Shares and Used.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[metrics.Metric]float64{}
 	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
@@ -180,23 +223,31 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		if uses == nil {
 			continue
 		}
-		share := evaluate.TotalShare(uses)
-		var bound float64
-		for _, threshold := range t.Run.Thresholds {
-			if threshold.Metric == metric && threshold.Level == profiles.LevelFail {
-				bound = threshold.Value
-			}
-		}
-		if measure.Finite(share) != nil {
-			t.Shares[metric], t.Used = share, max(t.Used, share/cmp.Or(bound, 1))
+		if share := evaluate.TotalShare(uses); measure.Finite(share) != nil {
+			t.Shares[metric] = share
+			t.Used = max(t.Used, share/failingShare(t.Run.Thresholds, metric))
 		}
 	}
+	// The headrooms also cover serial fsyncs, and random reads that grow faster than the load.
 	for _, h := range t.Resources {
-		if h.Unit == units.Ratio && h.Limit > 0 { // this covers serial fsyncs, and random reads that grow faster than the load
+		if h.Unit == units.Ratio && h.Limit > 0 {
 			t.Used = max(t.Used, 1/h.Limit)
 		}
 	}
-	if required, available := evaluate.Space(t.Run); t.Run.Volume.SizeBytes > 0 {
+	if t.Run.Volume.SizeBytes > 0 {
+		required, available := evaluate.Space(t.Run)
 		t.Used = max(t.Used, required/available)
 	}
+}
+
+// failingShare returns the value at which a share metric fails. Without a threshold, that is 1: the whole
+// volume.
+func failingShare(thresholds []profiles.Threshold, metric metrics.Metric) float64 {
+	var share float64
+	for _, t := range thresholds {
+		if t.Metric == metric && t.Level == profiles.LevelFail {
+			share = t.Value
+		}
+	}
+	return cmp.Or(share, 1)
 }

@@ -23,23 +23,28 @@ const (
 	bytesPerInode   = 16 << 10 // ext4
 )
 
-// fsyncWrites is the device writes of one fsync on ext4, and fsyncBytes their size: the data and a journal commit.
-const fsyncWrites, fsyncBytes = 3, 24 << 10
+// One fsync on ext4 causes fsyncWrites device writes with fsyncBytes in total: the data and a journal commit.
+const (
+	fsyncWrites = 3
+	fsyncBytes  = 24 << 10
+)
+
+const gib = 1 << 30
 
 // printedDigits is the number of significant digits of a required rate.
 const printedDigits = 3
 
-// Requirements is what a workload needs from a volume: with less, check fails or finds it short of capacity. It
-// comes from the demand formula and the thresholds of a profile, and involves no measurement. The time of a restart
-// is a consequence, and no requirement unless the user bounds it.
+// Requirements is what a workload needs from a volume: with less, check fails or finds it short of capacity.
+// It comes from the demand formula and the thresholds of a profile, and involves no measurement. The time of
+// a restart only follows from these, unless the user sets a threshold on it.
 type Requirements struct {
 	IOPS       Requirement `json:"iops"`
 	Throughput Requirement `json:"throughput"`    // bytes per second
 	Size       Requirement `json:"size,omitzero"` // bytes, for the streams whose size is known
 	// FsyncLatency is a maximum, in seconds. It is zero unless messages wait for fsyncs.
 	FsyncLatency Requirement `json:"fsync_latency,omitzero"`
-	// Memory is the bytes with which a server has no random reads. It is zero without gets and KV puts, or if the size
-	// of a working set is unknown.
+	// Memory is the bytes with which a server has no random reads. It is zero without gets and KV puts, or if
+	// the size of a working set is unknown.
 	Memory float64 `json:"memory_to_cache_bytes,omitempty"`
 }
 
@@ -74,7 +79,7 @@ const (
 	ForStartup       Purpose = "startup"
 	ForCrashRecovery Purpose = "crash_recovery"
 	ForBlockLoad     Purpose = "block_load"   // of a cold block, for which publishes wait
-	ForRandomReads   Purpose = "random_reads" // the steady load with those of gets and KV puts
+	ForRandomReads   Purpose = "random_reads" // the steady load plus the reads of gets and KV puts
 	ForBacklog       Purpose = "backlog"      // of queues whose consumers fall behind
 	ForThreshold     Purpose = "threshold"    // on the IOPS or the throughput itself
 	ForWarmup        Purpose = "warmup"
@@ -82,8 +87,8 @@ const (
 	ForReservation   Purpose = "reservation" // of max_bytes, where that exceeds the store
 )
 
-// VolumeSize returns the size of the smallest new volume that holds the store of w, or 0 if the size of that is
-// unknown.
+// VolumeSize returns the bytes of the smallest new volume that holds the store of w, or 0 if the size of the
+// store is unknown.
 func VolumeSize(w workload.Workload) float64 {
 	space := w.Demand().Space
 	if space == 0 {
@@ -102,7 +107,9 @@ func ScratchSize(bytes, files, reserveBytes int64, reserveFraction float64) (flo
 	if usable <= 0 {
 		return 0, errors.New("--min-free leaves no space on a new volume")
 	}
-	return max(float64(bytes+reserveBytes+JournalSize), float64(files)*bytesPerInode) / usable, nil
+	forData := float64(bytes + reserveBytes + JournalSize)
+	forInodes := float64(files) * bytesPerInode
+	return max(forData, forInodes) / usable, nil
 }
 
 // Require returns what w needs to pass the thresholds that apply to it.
@@ -127,7 +134,7 @@ func largest(needs ...Need) Requirement {
 		return Requirement{}
 	}
 	decides := slices.MaxFunc(needs, func(a, b Need) int { return cmp.Compare(a.Required, b.Required) })
-	return Requirement{decides.Required, decides.Purpose, needs}
+	return Requirement{Required: decides.Required, DecidedBy: decides.Purpose, Needs: needs}
 }
 
 // sizing derives needs from a workload and its thresholds.
@@ -138,11 +145,11 @@ type sizing struct {
 }
 
 func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
-	return sizing{w, thresholds, peakDemand(w)}
+	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w)}
 }
 
-// peakDemand returns the demand of w, with the cold reads of a lower rate if those are more. A small stream stays in
-// the page cache only while it is busy, and its volume must also serve the quieter hours.
+// peakDemand returns the demand of w, with the cold reads of a lower rate if those are more. A small stream
+// stays in the page cache only while it is busy, and its volume must also serve the quieter hours.
 func peakDemand(w workload.Workload) workload.Demand {
 	quieter := w.Clone()
 	for i, g := range quieter.Streams {
@@ -161,6 +168,8 @@ func peakDemand(w workload.Workload) workload.Demand {
 	return demand
 }
 
+// requirements returns the strictest need for each quantity. The IOPS must also suffice to transfer the
+// required throughput.
 func (s sizing) requirements() Requirements {
 	startupIOPS, startupThroughput := s.startupNeeds()
 	throughput := largest(slices.Concat(s.throughputNeeds(), startupThroughput)...)
@@ -174,44 +183,44 @@ func (s sizing) requirements() Requirements {
 	}
 }
 
-// decidesOrder reports whether a need may derive from t. The built-in thresholds on a restart only warn that the
-// startup probe or the clients need more time, which is cheaper to allow than to buy.
+// decidesOrder reports whether a need may derive from t. The built-in thresholds on a restart only warn that
+// the startup probe or the clients need more time, which is cheaper to allow than to buy.
 func decidesOrder(t profiles.Threshold) bool {
 	_, aboutRestart := restartPurposes[t.Metric]
 	isRate := t.BaseUnit() == units.PerSecond || t.BaseUnit() == units.BytesPerSecond
-	demandsSpeed := isRate == t.Op.HigherIsBetter()
-	return demandsSpeed && (t.Custom || !aboutRestart)
+	demandsSpeed := isRate == t.Op.HigherIsBetter() // a minimum for a rate, or a maximum for anything else
+	builtInAboutRestart := aboutRestart && !t.Custom
+	return demandsSpeed && !builtInAboutRestart
 }
 
-// need returns the need of the thresholds with the given ID. rate returns the rate at which a volume
-// just meets a bound, which is absolute.
-func (s sizing) need(purpose Purpose, demand float64, id string, rate func(bound float64) float64) Need {
+// thresholdNeed returns the need of the strictest threshold with the given ID, including the margin. Required
+// is 0 if there is no such threshold. rateFor returns the rate, such as IOPS, at which a volume just meets a
+// threshold with the given absolute value. demand is only copied to the result.
+func (s sizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFor func(value float64) float64) Need {
 	n := Need{Purpose: purpose, Demand: demand}
 	for _, t := range s.thresholds {
 		if t.ID() != id || t.Value == 0 || !decidesOrder(t) {
 			continue
 		}
-		bound := t.Value
+		value := t.Value
 		if t.Relative() { // Threshold.Absolute rounds, which could lower the rate of one group as another grows
-			bound *= s.workload.Rate()
+			value *= s.workload.Rate()
 		}
-		if required := withMargin(rate(bound)); required > n.Required {
-			n.Required, n.Threshold = required, t.String()
+		if required := withMargin(rateFor(value)); required > n.Required {
+			n.Required = required
+			n.Threshold = t.String()
 		}
 	}
 	return n
 }
 
-// steady returns the need to keep up with a demand.
-func steady(demand float64) Need {
-	return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand)}
-}
-
-// share returns the need of a demand that may use a share of the volume, or all of it if no threshold bounds that.
-func (s sizing) share(demand float64, metric metrics.Metric) Need {
-	n := s.need(ForSteadyLoad, demand, string(metric), func(share float64) float64 { return demand / share })
+// shareNeed returns the need to keep a steady demand within the share of the volume that the thresholds on
+// metric allow. Without such a threshold, the demand may use the whole volume.
+func (s sizing) shareNeed(demand float64, metric metrics.Metric) Need {
+	rateFor := func(share float64) float64 { return demand / share }
+	n := s.thresholdNeed(ForSteadyLoad, demand, string(metric), rateFor)
 	if n.Required == 0 {
-		return steady(demand)
+		return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand)}
 	}
 	return n
 }
@@ -224,11 +233,13 @@ func roundUp(x float64, digits int) float64 {
 	if x <= 0 {
 		return 0
 	}
-	unit := math.Pow(10, math.Floor(math.Log10(x))+1-float64(digits))
+	exponent := math.Floor(math.Log10(x)) // of the leading digit
+	unit := math.Pow(10, exponent+1-float64(digits))
 	return math.Ceil(x/unit) * unit
 }
 
-// underLoad returns the rate that completes an amount of work in time, besides a steady load.
+// underLoad returns a function for thresholdNeed: the rate that completes an amount of work within some
+// seconds, beside a steady load. work is in operations or bytes, and load in the same per second.
 func underLoad(load, work float64) func(seconds float64) float64 {
 	return func(seconds float64) float64 {
 		if work == 0 {
@@ -238,13 +249,14 @@ func underLoad(load, work float64) func(seconds float64) float64 {
 	}
 }
 
-// blockLoad returns the need to read a cold block, which is so much work, while writes wait. If the streams do that
-// all the time, it delays more than 1% of the writes.
-func (s sizing) blockLoad(load, work float64) Need {
-	n := s.need(ForBlockLoad, load, "block_write.max", underLoad(load, work))
-	often := s.need(ForBlockLoad, load, "block_write.p99", underLoad(load, work))
-	if s.demand.ReadThroughput > 0 && often.Required > n.Required {
-		return often
+// blockLoadNeed returns the need to read a cold block while writes wait; load and work are as in underLoad.
+// If the streams read cold blocks all the time, more than 1% of the writes wait, so the p99 threshold applies
+// too.
+func (s sizing) blockLoadNeed(load, work float64) Need {
+	n := s.thresholdNeed(ForBlockLoad, load, "block_write.max", underLoad(load, work))
+	frequent := s.thresholdNeed(ForBlockLoad, load, "block_write.p99", underLoad(load, work))
+	if s.demand.ReadThroughput > 0 && frequent.Required > n.Required {
+		return frequent
 	}
 	return n
 }
@@ -258,24 +270,28 @@ func (s sizing) atRate(rate float64) workload.Workload {
 	return w
 }
 
-// On a volume with one queue, the writes of an fsync and the transfer of its bytes share its time.
-const fsyncWriteShare, fsyncTransferShare = 0.75, 0.25
+// On a volume with one queue, the writes of an fsync and the transfer of its bytes add up. Each gets a share
+// of the latency that a threshold allows.
+const (
+	fsyncWriteShare    = 0.75
+	fsyncTransferShare = 0.25
+)
 
-// iopsNeeds returns the IOPS that a running server needs. No need depends on the throughput of the volume: more load
-// could otherwise require more of that, and fewer IOPS.
+// iopsNeeds returns the IOPS that a running server needs. No need depends on the throughput of the volume: a
+// higher load could otherwise require more throughput, but fewer IOPS.
 func (s sizing) iopsNeeds() []Need {
 	load := s.demand.WriteIOPS + s.demand.ReadIOPS
-	atRate := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
-	serialFsyncs := s.share(s.workload.SerialFsyncs()*fsyncWrites, metrics.StreamUtilization)
+	iopsAt := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
+	serialFsyncs := s.shareNeed(s.workload.SerialFsyncs()*fsyncWrites, metrics.StreamUtilization)
 	serialFsyncs.Purpose = ForSerialFsyncs
 	needs := []Need{
-		s.share(load, metrics.IOPSShare),
+		s.shareNeed(load, metrics.IOPSShare),
 		serialFsyncs,
-		s.minimum(metrics.WriteIOPS),
-		s.need(ForPublishRate, load, "publish_rate", atRate),
-		s.need(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
-		s.blockLoad(load, s.demand.BlockLoad/workload.RequestSize),
-		s.need(ForFsync, 0, s.fsyncStatistic(), underLoad(0, fsyncWrites/fsyncWriteShare)),
+		s.minRateNeed(metrics.WriteIOPS),
+		s.thresholdNeed(ForPublishRate, load, "publish_rate", iopsAt),
+		s.thresholdNeed(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
+		s.blockLoadNeed(load, s.demand.BlockLoad/workload.RequestSize),
+		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), underLoad(0, fsyncWrites/fsyncWriteShare)),
 	}
 	for i := range needs {
 		needs[i].Required = math.Ceil(needs[i].Required)
@@ -287,20 +303,20 @@ func (s sizing) iopsNeeds() []Need {
 func (s sizing) throughputNeeds() []Need {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return []Need{
-		s.share(s.sequentialLoad(), metrics.ThroughputShare),
-		s.randomReads(load),
-		s.backlog(load),
-		s.minimum(metrics.WriteThroughput, metrics.ReadThroughput),
-		s.need(ForWarmup, 0, string(metrics.WarmupWait), s.toWarmUpIn),
-		s.blockLoad(load, s.demand.BlockLoad),
-		s.need(ForFsync, 0, s.fsyncStatistic(), underLoad(0, fsyncBytes/fsyncTransferShare)),
+		s.shareNeed(s.sequentialLoad(), metrics.ThroughputShare),
+		s.randomReadsNeed(load),
+		s.backlogNeed(load),
+		s.minRateNeed(metrics.WriteThroughput, metrics.ReadThroughput),
+		s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),
+		s.blockLoadNeed(load, s.demand.BlockLoad),
+		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), underLoad(0, fsyncBytes/fsyncTransferShare)),
 	}
 }
 
-// minimum returns the need of the strictest threshold on some rates of the volume.
-func (s sizing) minimum(candidates ...metrics.Metric) (strictest Need) {
+// minRateNeed returns the need of the strictest threshold on the given rates of the volume itself.
+func (s sizing) minRateNeed(candidates ...metrics.Metric) (strictest Need) {
 	for _, metric := range candidates {
-		n := s.need(ForThreshold, 0, string(metric), func(bound float64) float64 { return bound })
+		n := s.thresholdNeed(ForThreshold, 0, string(metric), func(rate float64) float64 { return rate })
 		if n.Required > strictest.Required {
 			strictest = n
 		}
@@ -308,9 +324,10 @@ func (s sizing) minimum(candidates ...metrics.Metric) (strictest Need) {
 	return strictest
 }
 
-// backlog returns the need to write and read every message of the queues, besides a load in bytes per second. The
-// demand has neither while consumers keep up, because messages are then deleted before their writeback.
-func (s sizing) backlog(load float64) Need {
+// backlogNeed returns the need to write and read every message of the queues, besides a load in bytes per
+// second. The demand omits this I/O, because messages are deleted before their writeback while consumers keep
+// up.
+func (s sizing) backlogNeed(load float64) Need {
 	written := workload.Sum(s.workload, func(g workload.StreamGroup) float64 {
 		peak, _ := g.PeakSize()
 		switch {
@@ -324,7 +341,7 @@ func (s sizing) backlog(load float64) Need {
 	if written == 0 {
 		return Need{}
 	}
-	return Need{Purpose: ForBacklog, Demand: load, Required: withMargin(load + 2*written)}
+	return Need{Purpose: ForBacklog, Demand: load, Required: withMargin(load + 2*written)} // written, and read back
 }
 
 // sequentialLoad returns the bytes per second that the workload writes and reads, without its random reads.
@@ -332,19 +349,19 @@ func (s sizing) sequentialLoad() float64 {
 	return s.demand.WriteThroughput + s.demand.ReadThroughput - s.demand.RandomReads
 }
 
-// randomReads returns the need of a load in bytes per second that includes random reads, if there are any.
-func (s sizing) randomReads(load float64) Need {
+// randomReadsNeed returns the need of a load in bytes per second that includes random reads, if there are
+// any.
+func (s sizing) randomReadsNeed(load float64) Need {
 	if s.demand.RandomReads == 0 {
 		return Need{}
 	}
-	n := s.share(load, metrics.TotalThroughputShare)
+	n := s.shareNeed(load, metrics.TotalThroughputShare)
 	n.Purpose = ForRandomReads
 	return n
 }
 
 // memory returns Requirements.Memory, in whole GiB.
 func (s sizing) memory() float64 {
-	const gib = 1 << 30
 	bytes, known := s.workload.MemoryToCache()
 	if !known || !s.workload.HasRandomReads() {
 		return 0
@@ -352,16 +369,21 @@ func (s sizing) memory() float64 {
 	return math.Ceil(Margin*bytes/gib) * gib
 }
 
+// size returns the size of the volume in whole GiB, as bytes. It is zero if no stream has a known size.
 func (s sizing) size() Requirement {
-	const gib = 1 << 30
 	isBounded := func(g workload.StreamGroup) bool { return g.SizeBasis() != workload.Unbounded }
 	if !slices.ContainsFunc(s.workload.Streams, isBounded) {
 		return Requirement{}
 	}
-	// Stored lets a check run on a volume that is smaller than max_bytes, but a server could not create the streams there.
-	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) units.Size { return max(g.StoreSize(), g.Reserved()) })
+	// VolumeSize ignores the max_bytes of a group that sets Stored, so that a check can run on a smaller
+	// volume. A server could not create the streams there, so the bytes that Stored has overridden are added
+	// back.
+	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) units.Size {
+		return max(g.StoreSize(), g.Reserved())
+	})
 	overridden := allocated - workload.Sum(s.workload, workload.StreamGroup.Allocation)
-	bytes := VolumeSize(s.workload) + float64(overridden)/workload.StoreShare/(1-FileSystemShare)
+	forOverridden := float64(overridden) / workload.StoreShare / (1 - FileSystemShare)
+	bytes := VolumeSize(s.workload) + forOverridden
 
 	need := Need{Purpose: ForStore, Demand: float64(allocated), Required: max(1, math.Ceil(bytes/gib)) * gib}
 	if allocated > s.workload.StoreSize() {
@@ -370,28 +392,33 @@ func (s sizing) size() Requirement {
 	return largest(need)
 }
 
-// fsyncStatistic returns the ID of the thresholds that fsyncs must meet. Unless messages wait for them, the order
-// accepts a warning about their p99.
-func (s sizing) fsyncStatistic() string {
+// fsyncThresholdID returns the ID of the thresholds that fsyncs must meet. Unless messages wait for fsyncs,
+// only the median counts, and a volume that meets the requirements may get a warning about the p99.
+func (s sizing) fsyncThresholdID() string {
 	if s.workload.WaitsForFsync() {
 		return "fsync.p99"
 	}
 	return "fsync.p50"
 }
 
-// fsyncLatency finds the required rate of consecutive fsyncs, and returns its inverse.
+// fsyncLatency returns the highest fsync latency that suffices. It computes the needs as rates of consecutive
+// fsyncs, so that the largest is the strictest, and then inverts them to seconds.
 func (s sizing) fsyncLatency() Requirement {
 	w := s.workload
-	atRate := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
-	needs := []Need{s.share(w.SerialFsyncs(), metrics.StreamUtilization), s.need(ForPublishRate, 0, "publish_rate", atRate)}
+	fsyncsAt := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
+	needs := []Need{
+		s.shareNeed(w.SerialFsyncs(), metrics.StreamUtilization),
+		s.thresholdNeed(ForPublishRate, 0, "publish_rate", fsyncsAt),
+	}
 	if w.WaitsForFsync() {
-		needs = append(needs, s.need(ForFsync, 0, s.fsyncStatistic(), inverse))
+		needs = append(needs, s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), inverse))
 	}
 	r := largest(needs...)
 	r.Required = inverse(r.Required)
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		n.Demand, n.Required = 0, inverse(n.Required)
+		n.Demand = 0
+		n.Required = inverse(n.Required)
 	}
 	return r
 }

@@ -11,7 +11,10 @@ import (
 
 // The bytes per second that a starting server processes if the volume is no limit. Three runs each on two
 // virtual CPUs gave 381 to 797 MB/s, and 85 to 103 MB/s with encryption.
-const plainRecoverySpeed, encryptedRecoverySpeed = 600e6, 100e6
+const (
+	plainRecoverySpeed     = 600e6
+	encryptedRecoverySpeed = 100e6
+)
 
 // The startup probe of the NATS Helm chart.
 const (
@@ -19,8 +22,8 @@ const (
 	DefaultFailureThreshold = 90
 )
 
-// FailureThreshold returns the failureThreshold of a startup probe that allows twice a start-up time in seconds. It
-// has two significant digits, and is at least the Helm chart's default.
+// FailureThreshold returns the failureThreshold of a startup probe that allows twice a start-up time in
+// seconds. It has two significant digits, and is at least the Helm chart's default.
 func FailureThreshold(seconds float64) int64 {
 	periods := max(DefaultFailureThreshold, 2*seconds/ProbePeriodSeconds)
 	return int64(roundUp(periods, 2))
@@ -30,17 +33,18 @@ func FailureThreshold(seconds float64) int64 {
 type Restart struct {
 	// Startup is after a clean stop.
 	Startup float64 `json:"startup_seconds"`
-	// CrashRecovery is the worst case, in which every stream had a write just before the crash and is read in full. It
-	// covers the streams of known size. Without any it is 0, and so is FailureThreshold, which allows for it.
-	CrashRecovery    float64 `json:"crash_recovery_seconds,omitempty"`
-	FailureThreshold int64   `json:"failure_threshold,omitempty"`
+	// CrashRecovery is the worst case, in which every stream had a write just before the crash and is read in
+	// full. It covers only the streams of known size, and is 0 if there are none.
+	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
+	// FailureThreshold is the setting of a startup probe that allows for CrashRecovery, or 0 if that is 0.
+	FailureThreshold int64 `json:"failure_threshold,omitempty"`
 	// Warmup is zero without gets and KV puts.
 	Warmup workload.Warmup `json:"warmup,omitzero"`
 	// Missed are the thresholds that these times miss, of which check will warn.
 	Missed []profiles.Threshold `json:"missed_thresholds,omitempty"`
 }
 
-// restartPurposes has the metrics of a restart. Only a threshold of the user's makes one of them a requirement.
+// restartPurposes has the metrics of a restart. They are requirements only if the user sets a threshold.
 var restartPurposes = map[metrics.Metric]Purpose{
 	metrics.Startup:       ForStartup,
 	metrics.CrashRecovery: ForCrashRecovery,
@@ -58,7 +62,7 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 		r.FailureThreshold = FailureThreshold(r.CrashRecovery)
 	}
 	if s.workload.HasRandomReads() {
-		// A threshold of the user's may let the other load take the whole volume.
+		// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
 		spare := max(1, throughput-s.sequentialLoad())
 		r.Warmup = s.workload.Warmup(workload.ReadCapacity{Volume: spare})
 	}
@@ -84,7 +88,8 @@ func (s sizing) startupWork(metric metrics.Metric) volumetype.Work {
 	return work
 }
 
-// cpuSeconds returns the part of metrics.Startup or metrics.CrashRecovery that a faster volume does not shorten.
+// cpuSeconds returns the part of metrics.Startup or metrics.CrashRecovery that a faster volume does not
+// shorten.
 func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
 	speed := plainRecoverySpeed
 	if s.workload.Server.Encrypted() {
@@ -93,8 +98,8 @@ func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
 	return s.startupWork(metric).Bytes / speed
 }
 
-// startupGoal is a threshold of the user's on a start-up time, and the I/O that it leaves to the volume. The time of
-// its job is not positive if the CPUs alone take too long.
+// startupGoal is a user's threshold on a start-up time. job has the I/O of the start-up, and the time that
+// the CPUs leave for it. That time is zero or negative if the CPUs alone take too long.
 type startupGoal struct {
 	threshold profiles.Threshold
 	job       volumetype.Job
@@ -129,16 +134,17 @@ func (s sizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
 	return iopsNeeds, throughputNeeds
 }
 
-// WarmupThroughput returns the bytes per second, including Margin, with which no get or KV put of w waits for more than
-// maxWait seconds after a reboot.
+// WarmupThroughput returns the bytes per second, including Margin, with which no get or KV put of w waits for
+// more than maxWait seconds after a reboot.
 func WarmupThroughput(w workload.Workload, maxWait float64) float64 {
-	return withMargin(newSizing(w, nil).toWarmUpIn(maxWait))
+	return withMargin(newSizing(w, nil).warmupThroughput(maxWait))
 }
 
-// toWarmUpIn is WarmupThroughput without the margin.
-func (s sizing) toWarmUpIn(maxWait float64) float64 {
+// warmupThroughput is WarmupThroughput without the margin.
+func (s sizing) warmupThroughput(maxWait float64) float64 {
 	const slowest, fastest = 1, 1e15 // bytes per second
-	return s.sequentialLoad() + workload.Bisect(slowest, fastest, func(throughput float64) bool {
+	forWarmup := workload.Bisect(slowest, fastest, func(throughput float64) bool {
 		return s.workload.Warmup(workload.ReadCapacity{Volume: throughput}).MaxWait < maxWait
 	})
+	return s.sequentialLoad() + forWarmup
 }
