@@ -24,7 +24,9 @@ func (b *Baseline) CheckCompatible(run *results.Run) error {
 	}
 	var mismatches []string
 	for _, s := range settingsOf(b.Run, run) {
-		if old, now := s.get(b.Run), s.get(run); s.essential && old != now {
+		old := s.get(b.Run)
+		now := s.get(run)
+		if s.essential && old != now {
 			mismatches = append(mismatches, fmt.Sprintf("%s is %s, was %s", s.name, now, old))
 		}
 	}
@@ -36,7 +38,7 @@ func (b *Baseline) CheckCompatible(run *results.Run) error {
 }
 
 // Apply sets run.Baseline to the outcome of the regression gate, unless the run was interrupted. Only a
-// compared metric can fail it: the run has its own verdict.
+// compared metric can fail the gate: the run has its own verdict.
 func (b *Baseline) Apply(run *results.Run) {
 	if run.HasIncident(results.Interrupted) {
 		return
@@ -48,11 +50,12 @@ func (b *Baseline) Apply(run *results.Run) {
 		Started: b.Run.Started, Threshold: b.Threshold, Status: results.Inconclusive,
 		Changes: c.Changes, Unmatched: c.Candidates[1].Unmatched, Differences: differences(groups, true),
 	}
+	regressed := func(change results.Change) bool { return *change.Status == results.Fail }
 	switch {
-	case err != nil:
+	case err != nil: // the runs have no metric in common
 	case *c.Status == results.Pass:
 		run.Baseline.Status = results.Pass
-	case slices.ContainsFunc(c.Changes, func(x results.Change) bool { return *x.Status == results.Fail }):
+	case slices.ContainsFunc(c.Changes, regressed):
 		run.Baseline.Status = results.Fail
 	}
 }

@@ -18,13 +18,13 @@ import (
 // Candidate is an evaluated group of runs.
 type Candidate struct {
 	Group
-	// Verdict is that of the rounds of all Runs together, and at best Incomplete if one of them
+	// Verdict comes from the rounds of all Runs together. It is at best Incomplete if any run
 	// skipped steps or was interrupted. It is nil without runs.
 	Verdict *results.Status `json:"verdict"`
-	// FileSystem and Durability are those of the least durable of Runs.
+	// FileSystem and Durability come from the least durable of Runs.
 	FileSystem string                 `json:"file_system,omitempty"`
 	Durability system.DurabilityState `json:"durability,omitempty"`
-	// Headroom is that of the scarcest resource, or nil if it was not measured.
+	// Headroom is the headroom of the scarcest resource, or nil if it was not measured.
 	Headroom *evaluate.Headroom `json:"headroom"`
 	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
 	// headroom within 10% of it. It is set on the first, too.
@@ -35,7 +35,8 @@ type Candidate struct {
 	Metrics map[metrics.Metric]measure.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
-	// Unmatched are the metrics and steps that were measured for only one of this candidate and the reference.
+	// Unmatched are the metrics and steps that were measured for only one of this candidate and the
+	// reference.
 	Unmatched []string `json:"unmatched,omitempty"`
 
 	// Merged has the rounds of all Runs, and Findings are its evaluation.
@@ -43,10 +44,15 @@ type Candidate struct {
 	Findings []evaluate.Finding `json:"-"`
 }
 
-// byRank orders candidates from best to worst: by the evidence against their durability, then by
-// verdict, then by headroom. Candidates without a verdict come last.
+// byRank orders candidates from best to worst: by the evidence against their durability, then by verdict, by
+// headroom, and by the margin of their worst problem. Candidates without a verdict come last.
 func byRank(a, b *Candidate) int {
-	verdict := func(c *Candidate) results.Status { return *cmp.Or(c.Verdict, new(results.Fail+1)) }
+	verdict := func(c *Candidate) results.Status {
+		if c.Verdict == nil {
+			return results.Fail + 1
+		}
+		return *c.Verdict
+	}
 	risk := func(c *Candidate) int {
 		if c.Verdict == nil {
 			return math.MaxInt
@@ -56,21 +62,21 @@ func byRank(a, b *Candidate) int {
 	return cmp.Or(
 		cmp.Compare(risk(a), risk(b)),
 		cmp.Compare(verdict(a), verdict(b)),
-		cmp.Compare(b.ratio(), a.ratio()),
-		cmp.Compare(b.margin(), a.margin()),
+		cmp.Compare(b.headroomRatio(), a.headroomRatio()),
+		cmp.Compare(b.problemMargin(), a.problemMargin()),
 	)
 }
 
-// ratio returns the headroom for sorting; an unknown one is the lowest.
-func (c *Candidate) ratio() float64 {
+// headroomRatio returns the headroom for sorting; an unknown one is the lowest.
+func (c *Candidate) headroomRatio() float64 {
 	if c.Headroom == nil {
 		return 0
 	}
 	return c.Headroom.Ratio
 }
 
-// margin returns the margin of the worst problem for sorting; an unknown one is the lowest.
-func (c *Candidate) margin() float64 {
+// problemMargin returns the margin of the worst problem for sorting; an unknown one is the lowest.
+func (c *Candidate) problemMargin() float64 {
 	if c.Problem != nil {
 		if margin, known := c.Problem.Margin(); known {
 			return margin
@@ -88,21 +94,33 @@ func (c *Candidate) Fails() bool { return c.Verdict != nil && *c.Verdict == resu
 // recommend sets the status of a ranking and picks its first candidate if that qualifies.
 func (c *Comparison) recommend() {
 	c.Status = new(results.Inconclusive)
+	if len(c.Candidates) == 0 {
+		return
+	}
+	best := c.Candidates[0]
+	allFail := !slices.ContainsFunc(c.Candidates, func(candidate *Candidate) bool { return !candidate.Fails() })
 	switch {
-	case len(c.Candidates) == 0:
-	case !slices.ContainsFunc(c.Candidates, func(c *Candidate) bool { return !c.Fails() }):
+	case allFail:
 		c.Status = new(results.Fail)
-	case c.Candidates[0].Sustains() && !c.MixedWorkloads:
-		c.Status, c.Recommended = c.Candidates[0].Verdict, c.Candidates[0].Name
-		best := c.Candidates[0]
-		for _, other := range c.Candidates[1:] {
-			if !other.Sustains() {
-				continue
-			}
-			sameOutcome := *other.Verdict == *best.Verdict && other.Durability.Risk() == best.Durability.Risk()
-			if sameOutcome && runNoise*other.ratio() >= best.ratio() {
-				best.Tied, other.Tied = true, true
-			}
+	case best.Sustains() && !c.MixedWorkloads:
+		c.Status = best.Verdict
+		c.Recommended = best.Name
+		markTies(best, c.Candidates[1:])
+	}
+}
+
+// markTies sets Tied on the candidates that are as good as best within the noise between runs, and on best if
+// there are any.
+func markTies(best *Candidate, others []*Candidate) {
+	for _, other := range others {
+		if !other.Sustains() {
+			continue
+		}
+		sameOutcome := *other.Verdict == *best.Verdict && other.Durability.Risk() == best.Durability.Risk()
+		withinNoise := runNoise*other.headroomRatio() >= best.headroomRatio()
+		if sameOutcome && withinNoise {
+			best.Tied = true
+			other.Tied = true
 		}
 	}
 }
@@ -125,29 +143,40 @@ func (c *Candidate) evaluate() {
 	if len(c.Runs) == 0 {
 		return
 	}
-	var v evaluate.Verdict
-	best := results.Pass
+	var v evaluate.Verdict // of the only run, or of all runs together
+	bestPossible := results.Pass
 	for i, run := range runsOf(c.Runs) {
-		c.Merged, v = run, evaluate.Run(run)
-		c.Runs[i].Verdict, c.CPUContention = new(v.Status), max(c.CPUContention, run.Rounds.CPULost())
+		v = evaluate.Run(run)
+		c.Runs[i].Verdict = new(v.Status)
+		c.CPUContention = max(c.CPUContention, run.Rounds.CPULost())
 		if i == 0 || v.Durability.Risk() > c.Durability.Risk() {
-			c.FileSystem, c.Durability = run.Volume.FileSystem, v.Durability
+			c.FileSystem = run.Volume.FileSystem
+			c.Durability = v.Durability
 		}
 		if run.HasIncident(results.Interrupted) || len(run.SkippedSteps()) > 0 {
-			best = results.Incomplete
+			bestPossible = results.Incomplete
 		}
 	}
+	c.Merged = c.Runs[0].Run
 	if len(c.Runs) > 1 {
 		c.Merged, v = evaluate.Merged(runsOf(c.Runs))
 	}
-	c.Verdict, c.Headroom, c.Findings = new(max(v.Status, best)), v.Headroom, v.Findings
+	c.Verdict = new(max(v.Status, bestPossible))
+	c.Headroom = v.Headroom
+	c.Findings = v.Findings
 	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]
 	}
-	c.Metrics = map[metrics.Metric]measure.Percentiles{}
-	for _, metric := range c.Merged.Rounds.Metrics() {
+	c.Metrics = operationLatencies(c.Merged.Rounds)
+}
+
+// operationLatencies returns the percentiles of each metric in rounds that is the latency of an operation.
+func operationLatencies(rounds measure.Rounds) map[metrics.Metric]measure.Percentiles {
+	latencies := map[metrics.Metric]measure.Percentiles{}
+	for _, metric := range rounds.Metrics() {
 		if metric.Is(metrics.Operation) {
-			c.Metrics[metric] = c.Merged.Rounds.Readings(metric).Percentiles()
+			latencies[metric] = rounds.Readings(metric).Percentiles()
 		}
 	}
+	return latencies
 }

@@ -2,23 +2,22 @@ package compare
 
 import (
 	"math"
-	"slices"
 
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// runNoise is the least by which two runs on one volume are taken to differ, as a factor. It applies
-// while there are too few runs to measure that.
+// runNoise is the factor by which two runs on one volume are assumed to differ at least. It applies
+// while there are too few runs to measure their noise.
 const runNoise = 1.1
 
 // changesBetween returns a change for each series that both sides have.
 func changesBetween(candidate string, base, changed []Source) (changes []results.Change) {
 	others := seriesOf(changed)
 	for _, s := range seriesOf(base) {
-		if i := slices.IndexFunc(others, func(other *series) bool { return other.name == s.name }); i >= 0 {
-			c := newChange(s, others[i])
+		if other := findSeries(others, s.name); other != nil {
+			c := newChange(s, other)
 			c.Candidate = candidate
 			changes = append(changes, c)
 		}
@@ -26,8 +25,8 @@ func changesBetween(candidate string, base, changed []Source) (changes []results
 	return changes
 }
 
-// newChange compares the medians of two series with their noise, which is the half-width of the 95%
-// confidence interval of their ratio.
+// newChange compares the medians of two series. One side is better or worse only if their ratio exceeds the
+// noise: the factor by which the 95% confidence interval of the ratio extends to either side.
 func newChange(base, changed *series) results.Change {
 	c := results.Change{
 		ID: base.id, Name: base.name, Unit: base.unit, Base: base.summary(), New: changed.summary(),
@@ -42,6 +41,7 @@ func newChange(base, changed *series) results.Change {
 		c.Outcome = results.NoiseUnknown
 		return c
 	}
+	// The smallest worsening that exceeds the noise, as a fraction of the base.
 	c.Detectable = new(noise - 1)
 	if isRate(c) {
 		c.Detectable = new(1 - 1/noise)
@@ -57,7 +57,7 @@ func newChange(base, changed *series) results.Change {
 	return c
 }
 
-// outcomeOf returns apparent, unless CPU contention can explain why one side is slower.
+// outcomeOf returns the apparent outcome, or Contended if CPU contention can explain why one side is slower.
 func outcomeOf(apparent results.ChangeOutcome, slower, faster results.Sample) results.ChangeOutcome {
 	if slower.CPUContention-faster.CPUContention >= measure.CPUContentionHigh {
 		return results.Contended
@@ -65,7 +65,7 @@ func outcomeOf(apparent results.ChangeOutcome, slower, faster results.Sample) re
 	return apparent
 }
 
-// isRate reports whether more is better.
+// isRate reports whether c is about a rate, where more is better, rather than a latency.
 func isRate(c results.Change) bool { return c.Unit != units.Seconds }
 
 // slowdown returns how many times slower the new side is.
@@ -85,7 +85,8 @@ func worsening(c results.Change) float64 {
 	return slowdown(c) - 1
 }
 
-// gate returns the status of the change if it may be worse by threshold.
+// gate returns the status of a change in a regression gate that allows a worsening of threshold, a fraction.
+// A larger worsening is inconclusive if noise or CPU contention can explain it.
 func gate(c results.Change, threshold float64) results.Status {
 	switch {
 	case worsening(c) <= threshold, c.Outcome == results.CPUBound:

@@ -20,11 +20,11 @@ type Comparison struct {
 	Schema int          `json:"comparison_schema"`
 	Tool   results.Tool `json:"tool"`
 	// Status of a ranking is the verdict of the recommended candidate, Fail if all fail, and otherwise
-	// Inconclusive. With a reference it is that of the regression gate, and nil without a gate.
+	// Inconclusive. With a reference it is the status of the regression gate, and nil without a gate.
 	Status *results.Status `json:"status"`
 	// Recommended is the best candidate of a ranking, if it is known to sustain the workload.
 	Recommended string `json:"recommended,omitempty"`
-	// Reference and Threshold are those of the Options.
+	// Reference and Threshold are copied from the Options.
 	Reference string   `json:"reference,omitempty"`
 	Threshold *float64 `json:"threshold,omitempty"`
 	// Candidates has the reference first, then the others from best to worst.
@@ -63,7 +63,7 @@ type Source struct {
 	Started time.Time    `json:"started"`
 	Path    string       `json:"path"` // on the volume
 	File    string       `json:"file,omitempty"`
-	// Verdict is that of this run on its own. New sets it for the Runs of a candidate with a verdict.
+	// Verdict is the verdict of this run on its own. New sets it for the Runs of a candidate with a verdict.
 	Verdict *results.Status `json:"verdict,omitempty"`
 }
 
@@ -112,9 +112,12 @@ func newComparison(groups []Group, o Options) *Comparison {
 	c := &Comparison{Schema: schemaVersion, Tool: o.Tool, Reference: o.Reference, Threshold: o.Threshold}
 	for _, g := range groups {
 		g.Runs = slices.Clone(g.Runs)
-		for i, s := range g.Runs { // an earlier comparison with a baseline is no property of the volume
+		for i, s := range g.Runs {
+			// A run's comparison with its own baseline is no property of the volume, so evaluate a copy
+			// without it.
 			run := *s.Run
-			run.Baseline, g.Runs[i].Run = nil, &run
+			run.Baseline = nil
+			g.Runs[i].Run = &run
 		}
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
@@ -148,6 +151,38 @@ var ErrNothingInCommon = errors.New(
 // testAgainstReference moves the reference to the front, tests every other candidate against
 // it, and applies the regression gate.
 func (c *Comparison) testAgainstReference() error {
+	if err := c.moveReferenceFirst(); err != nil {
+		return err
+	}
+	reference := c.Candidates[0]
+	status := results.Pass
+	for _, candidate := range c.Candidates[1:] {
+		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs)...)
+		if len(candidate.Runs) > 0 {
+			candidate.Unmatched = unmatched(reference.Runs, candidate.Runs)
+		}
+		status = max(status, candidate.statusAgainst(reference))
+	}
+
+	hasGate := c.Threshold != nil
+	failsWithoutMetrics := hasGate && status == results.Fail
+	if len(c.Changes) == 0 && !failsWithoutMetrics {
+		return ErrNothingInCommon
+	}
+	if hasGate {
+		for i, change := range c.Changes {
+			changeStatus := gate(change, *c.Threshold)
+			c.Changes[i].Status = &changeStatus
+			status = max(status, changeStatus)
+		}
+		c.Status = &status
+	}
+	return nil
+}
+
+// moveReferenceFirst makes the reference the first candidate, or returns an error if no candidate has its
+// name.
+func (c *Comparison) moveReferenceFirst() error {
 	var names []string
 	for _, candidate := range c.Candidates {
 		names = append(names, candidate.Name)
@@ -157,36 +192,26 @@ func (c *Comparison) testAgainstReference() error {
 		return fmt.Errorf("no candidate is named %q; expected one of: %s", c.Reference, strings.Join(names, ", "))
 	}
 	reference := c.Candidates[i]
-	c.Candidates = slices.Insert(slices.Delete(c.Candidates, i, i+1), 0, reference)
-
-	status := results.Pass
-	for _, candidate := range c.Candidates[1:] {
-		c.Changes = append(c.Changes, changesBetween(candidate.Name, reference.Runs, candidate.Runs)...)
-		if len(candidate.Runs) > 0 {
-			candidate.Unmatched = unmatched(reference.Runs, candidate.Runs)
-		}
-		partial := slices.ContainsFunc(slices.Concat(reference.Runs, candidate.Runs), isPartial)
-		switch {
-		case candidate.failsAgainst(reference):
-			status = results.Fail
-		case len(candidate.Runs) == 0, len(candidate.Unmatched) > 0, partial:
-			status = max(status, results.Inconclusive)
-		}
-	}
-	if len(c.Changes) == 0 && (status != results.Fail || c.Threshold == nil) {
-		return ErrNothingInCommon
-	}
-	if c.Threshold != nil {
-		for i, change := range c.Changes {
-			c.Changes[i].Status = new(gate(change, *c.Threshold))
-			status = max(status, *c.Changes[i].Status)
-		}
-		c.Status = &status
-	}
+	others := slices.Delete(c.Candidates, i, i+1)
+	c.Candidates = slices.Insert(others, 0, reference)
 	return nil
 }
 
-// Blind returns the changes in which the regression gate could have missed a regression, and nil without a gate.
+// statusAgainst returns the candidate's status in the regression gate before any metric is compared. It is
+// inconclusive if a result is missing on either side. c.Unmatched must be set.
+func (c *Candidate) statusAgainst(reference *Candidate) results.Status {
+	partial := slices.ContainsFunc(slices.Concat(reference.Runs, c.Runs), isPartial)
+	switch {
+	case c.failsAgainst(reference):
+		return results.Fail
+	case len(c.Runs) == 0, len(c.Unmatched) > 0, partial:
+		return results.Inconclusive
+	}
+	return results.Pass
+}
+
+// Blind returns the changes in which the regression gate could have missed a regression, and nil without a
+// gate.
 func (c *Comparison) Blind() (blind []results.Change) {
 	for _, change := range c.Changes {
 		if c.Threshold != nil && change.Blind(*c.Threshold) {
@@ -196,8 +221,8 @@ func (c *Comparison) Blind() (blind []results.Change) {
 	return blind
 }
 
-// Failed returns the candidates that fail the regression gate whatever their metrics: they fail while the reference
-// does not, or their volume hung or returned an error. It returns nil without a gate.
+// Failed returns the candidates that fail the regression gate whatever their metrics: they fail while the
+// reference does not, or their volume hung or returned an error. It returns nil without a gate.
 func (c *Comparison) Failed() (failed []*Candidate) {
 	if c.Reference == "" || c.Threshold == nil {
 		return nil
@@ -210,8 +235,10 @@ func (c *Comparison) Failed() (failed []*Candidate) {
 	return failed
 }
 
+// failsAgainst reports whether the candidate fails the regression gate whatever its metrics; see Failed.
 func (c *Candidate) failsAgainst(reference *Candidate) bool {
-	return c.Fails() && !reference.Fails() || slices.ContainsFunc(c.Runs, hadVolumeFault)
+	newlyFails := c.Fails() && !reference.Fails()
+	return newlyFails || slices.ContainsFunc(c.Runs, hadVolumeFault)
 }
 
 // hadVolumeFault reports whether the volume hung or returned an error, which need not show in any metric.
@@ -226,26 +253,30 @@ func isPartial(s Source) bool {
 }
 
 // unmatched returns the compared metrics and the steps that were measured on only one of two sides.
-func unmatched(a, b []Source) (names []string) {
-	for _, sides := range [][2][]Source{{a, b}, {b, a}} {
-		others := seriesOf(sides[1])
-		for _, s := range seriesOf(sides[0]) {
-			if !slices.ContainsFunc(others, func(other *series) bool { return other.name == s.name }) {
-				names = append(names, s.name)
-			}
+func unmatched(a, b []Source) []string {
+	names := slices.Concat(missingFrom(b, a), missingFrom(a, b))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// missingFrom returns the names of the series and steps that side lacks, although other has measured them.
+func missingFrom(side, other []Source) (names []string) {
+	present := seriesOf(side)
+	for _, s := range seriesOf(other) {
+		if findSeries(present, s.name) == nil {
+			names = append(names, s.name)
 		}
-		for _, run := range runsOf(sides[0]) {
-			for _, step := range run.Steps {
-				measures := func(other Source) bool { return len(other.Run.Rounds.OfStep(step.Name)) > 0 }
-				measured := step.Rounds > 0 && len(run.Rounds.OfStep(step.Name)) > 0
-				if measured && !slices.ContainsFunc(sides[1], measures) {
-					names = append(names, step.Name)
-				}
+	}
+	for _, source := range other {
+		for _, step := range source.Run.Steps {
+			hasRounds := func(s Source) bool { return len(s.Run.Rounds.OfStep(step.Name)) > 0 }
+			measured := step.Rounds > 0 && hasRounds(source)
+			if measured && !slices.ContainsFunc(side, hasRounds) {
+				names = append(names, step.Name)
 			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
 
 // RequireAll turns a ranking into a gate that every candidate must pass: its status becomes that of

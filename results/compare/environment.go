@@ -12,7 +12,6 @@ import (
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/system"
 )
 
 // setting is something other than the volume's speed that can make runs differ.
@@ -27,8 +26,8 @@ type setting struct {
 // get returns the setting's value in run as text.
 func (s setting) get(run *results.Run) string { return cmp.Or(fmt.Sprint(s.value(run)), "none") }
 
-// settings are compared between runs, to report differences and to validate a baseline. So are those of
-// the workloads; see settingsOf.
+// settings are compared between runs, to report differences and to validate a baseline. settingsOf adds the
+// fields of the workloads. The second value of each row is essential.
 var settings = []setting{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
@@ -42,7 +41,10 @@ var settings = []setting{
 	{"nats-server", false, func(r *results.Run) any { return cmp.Or(r.Workload.Server.Version, r.Tool.NATSServer) }},
 	{"test cluster nats-server", false, func(r *results.Run) any { return testCluster(r).Server }},
 	{"test cluster peer storage", false, func(r *results.Run) any {
-		return cmp.Or(testCluster(r).Peers, &system.Volume{}).FileSystem
+		if peers := testCluster(r).Peers; peers != nil {
+			return peers.FileSystem
+		}
+		return ""
 	}},
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
@@ -52,41 +54,57 @@ var settings = []setting{
 	{"--skip", true, func(r *results.Run) any { return strings.Join(r.SkippedSteps(), ",") }},
 }
 
+// testCluster returns the test cluster of a run, which is empty if the run had none.
 func testCluster(r *results.Run) *results.TestCluster {
 	return cmp.Or(r.TestCluster, &results.TestCluster{})
 }
 
-// settingsOf returns settings, and an essential one for each field that the workload of any run has.
+// settingsOf returns the fixed settings, followed by an essential setting for each field that the workload of
+// any of the runs has. The added settings have values only for these runs.
 func settingsOf(runs ...*results.Run) []setting {
-	all, fields, names := slices.Clone(settings), map[*results.Run]map[string]string{}, map[string]string{}
+	fieldsByRun := map[*results.Run]map[string]string{}
+	anyRun := map[string]string{} // only its keys matter
 	for _, run := range runs {
-		fields[run] = workloadSettings(run.Workload)
-		maps.Copy(names, fields[run])
+		fieldsByRun[run] = workloadSettings(run.Workload)
+		maps.Copy(anyRun, fieldsByRun[run])
 	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		all = append(all, setting{name, true, func(r *results.Run) any { return fields[r][name] }})
+	all := slices.Clone(settings)
+	for _, name := range slices.Sorted(maps.Keys(anyRun)) {
+		value := func(r *results.Run) any { return fieldsByRun[r][name] }
+		all = append(all, setting{name: name, essential: true, value: value})
 	}
 	return all
 }
 
-// workloadSettings returns every field of w that affects a run, by its path in a profile. The path within
-// the only stream group, or consumer group, omits that.
-func workloadSettings(w workload.Workload) map[string]string {
+// effectiveWorkload returns a copy of w with its defaults filled in, and without the fields that do not
+// affect a run, so that workloads with the same effect are equal.
+func effectiveWorkload(w workload.Workload) workload.Workload {
 	w = w.Clone()
-	w.Server.Version, w.Server.FixedSemaphore = "", false // they act through the other settings
+	// These two act only through the other settings.
+	w.Server.Version = ""
+	w.Server.FixedSemaphore = false
 	w.Server.FsyncPerMessage = w.Server.FsyncPerMessage && w.WaitsForFsync()
-	w.Server.MaxFileStore = 0                          // it changes no measurement
-	if w.Server.MemoryAssumed || !w.HasRandomReads() { // it then describes the host, or is only a threshold
-		w.Server.Memory, w.Server.MemoryAssumed = 0, false
+	w.Server.MaxFileStore = 0 // it changes no measurement
+	// Assumed memory describes the host. Without random reads, the memory is only a threshold.
+	if w.Server.MemoryAssumed || !w.HasRandomReads() {
+		w.Server.Memory = 0
+		w.Server.MemoryAssumed = false
 	}
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Keys, g.NotCovered = g.EffectiveKeys(), nil
+		g.Keys = g.EffectiveKeys()
+		g.NotCovered = nil
 		for j, c := range g.Consumers {
 			g.Consumers[j].Fanout = c.EffectiveFanout()
 		}
 	}
-	data, _ := json.Marshal(w) // a validated workload has no NaN
+	return w
+}
+
+// workloadSettings returns every field of w that affects a run, by its path in a profile, such as
+// streams[1].rate. A list with one element has no index in the path: streams.rate.
+func workloadSettings(w workload.Workload) map[string]string {
+	data, _ := json.Marshal(effectiveWorkload(w)) // a validated workload has no NaN
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	var tree any
@@ -96,7 +114,7 @@ func workloadSettings(w workload.Workload) map[string]string {
 	return fields
 }
 
-// flatten adds the values under a node of decoded JSON to fields.
+// flatten adds the values under a node of decoded JSON to fields, by their paths. path is that of the node.
 func flatten(fields map[string]string, path string, node any) {
 	switch node := node.(type) {
 	case map[string]any:
@@ -137,17 +155,20 @@ func cgroupLimits(run *results.Run) any {
 
 // differences returns the essential settings in which the runs of groups differ, or all such
 // settings if detailed is set.
-func differences(groups []Group, detailed bool) (all []results.Difference) {
+func differences(groups []Group, detailed bool) (found []results.Difference) {
 	for _, s := range settingsOf(allRuns(groups)...) {
-		values := map[string][]string{}
+		if !s.essential && !detailed {
+			continue
+		}
+		values := map[string][]string{} // the names of the groups that have each value
 		for _, g := range groups {
-			for _, value := range distinctValues(allRuns([]Group{g}), s.get) {
+			for _, value := range distinctValues(runsOf(g.Runs), s.get) {
 				values[value] = append(values[value], g.Name)
 			}
 		}
-		if len(values) > 1 && (detailed || s.essential) {
-			all = append(all, results.Difference{Setting: s.name, Values: values})
+		if len(values) > 1 {
+			found = append(found, results.Difference{Setting: s.name, Values: values})
 		}
 	}
-	return all
+	return found
 }

@@ -22,7 +22,7 @@ func Sides(base, changed []Source) []Group {
 
 // Grouping is what the user should know about how ByVolume grouped the runs.
 type Grouping struct {
-	// Duplicates has the file of each run that was left out because it was given twice, and that of the first.
+	// Duplicates has two files for each run that was given twice: the one left out, and the one kept.
 	Duplicates [][2]string
 	// Unlabeled is the number of runs that have none of the labels By.
 	Unlabeled int
@@ -35,31 +35,41 @@ type Grouping struct {
 func ByVolume(runs []Source, by []string) (groups []Group, how Grouping) {
 	runs, how.Duplicates = distinct(runs)
 	unlabeled := slices.DeleteFunc(runsOf(runs), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
-	how.Unlabeled, how.By = len(unlabeled), by
+	how.Unlabeled = len(unlabeled)
+	how.By = by
 	locations := locationNames(unlabeled)
 	workloads, _ := workloadNumbers(runsOf(runs))
+	// A volume is identified by its location if it has no labels, and otherwise by its name=value pairs.
 	volumeOf := func(s Source) string { return cmp.Or(locations[s.Run], labelText(selectLabels(s.Run, by))) }
 	taken := map[string]bool{}
-	for _, volume := range results.GroupBy(runs, volumeOf) {
-		labels := selectLabels(volume[0].Run, by)
+	for _, sameVolume := range results.GroupBy(runs, volumeOf) {
+		labels := selectLabels(sameVolume[0].Run, by)
 		name := labelValues(labels, by)
 		if name == "" || taken[name] { // class=a and node=a have the same values
-			name = volumeOf(volume[0])
+			name = volumeOf(sameVolume[0])
 		}
 		taken[name] = true
-		byWorkload := results.GroupBy(volume, func(s Source) int { return workloads[s.Run] })
-		for _, sources := range byWorkload {
-			g := Group{Name: name, Labels: labels, Runs: sources}
-			if len(byWorkload) > 1 {
-				g.Name += fmt.Sprintf(" (workload %d)", workloads[sources[0].Run])
-			}
-			groups = append(groups, g)
-		}
+		groups = append(groups, splitByWorkload(Group{Name: name, Labels: labels, Runs: sameVolume}, workloads)...)
 	}
 	return groups, how
 }
 
-// distinct drops the runs that are given again, and returns their files with that of the first.
+// splitByWorkload returns a group for each workload among the runs of one volume. If there are several, their
+// names end with the workload's number; see workloadNumbers.
+func splitByWorkload(volume Group, numbers map[*results.Run]int) (groups []Group) {
+	byWorkload := results.GroupBy(volume.Runs, func(s Source) int { return numbers[s.Run] })
+	for _, sources := range byWorkload {
+		g := volume
+		g.Runs = sources
+		if len(byWorkload) > 1 {
+			g.Name += fmt.Sprintf(" (workload %d)", numbers[sources[0].Run])
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// distinct keeps the first source of each run. duplicates is as in Grouping.Duplicates.
 func distinct(sources []Source) (kept []Source, duplicates [][2]string) {
 	for _, same := range results.GroupBy(sources, func(s Source) string { return s.ID }) {
 		kept = append(kept, same[0])

@@ -23,11 +23,14 @@ type metric struct {
 }
 
 // The compared metrics are medians and rates that are measured in several rounds. Tail latencies and maxima
-// are not among them, because they vary severalfold between runs on one volume. Headroom is not either: it
-// follows from these rates, or from such a maximum.
+// are not among them, because they vary severalfold between runs on one volume. Nor is headroom,
+// which follows from these rates or from such a maximum.
 var (
 	volumeMetrics = []metric{
-		{metrics.Fsync, median}, {metrics.WriteIOPS, value}, {metrics.WriteThroughput, value}, {metrics.ReadThroughput, value},
+		{metrics.Fsync, median},
+		{metrics.WriteIOPS, value},
+		{metrics.WriteThroughput, value},
+		{metrics.ReadThroughput, value},
 	}
 	clusterMetrics = []metric{{metrics.PublishAck, median}, {metrics.Erase, median}}
 )
@@ -42,19 +45,21 @@ type series struct {
 	rounds measure.Rounds
 }
 
-// minRuns is the number of runs from which their medians are the samples rather than their rounds.
+// minRuns is the number of runs from which a series uses each run's median as a sample. With fewer runs, each
+// round is a sample.
 const minRuns = 3
 
 // samples returns the values whose spread is the noise of the series. Rounds are close in time, so
 // they are used only if there are too few runs.
-func (s *series) samples() (all []float64) {
+func (s *series) samples() []float64 {
 	if len(s.runs) < minRuns {
 		return slices.Concat(s.runs...)
 	}
+	var medians []float64
 	for _, rounds := range s.runs {
-		all = append(all, measure.Median(rounds))
+		medians = append(medians, measure.Median(rounds))
 	}
-	return all
+	return medians
 }
 
 // logSamples returns the natural logarithms of the samples, in which a difference is a ratio.
@@ -84,42 +89,64 @@ func (s *series) summary() results.Sample {
 	}
 }
 
-// seriesOf returns the series of some runs.
-func seriesOf(sources []Source) (all []*series) {
-	byName := map[string]*series{}
+// seriesOf returns a series for each compared metric and subject that any of the runs has measured.
+func seriesOf(sources []Source) (list []*series) {
 	for _, run := range runsOf(sources) {
-		compared := volumeMetrics
-		if run.Cluster != nil {
-			compared = clusterMetrics
+		for _, s := range seriesOfRun(run) {
+			earlier := findSeries(list, s.name)
+			if earlier == nil {
+				list = append(list, s)
+				continue
+			}
+			earlier.runs = append(earlier.runs, s.runs...)
+			earlier.rounds = append(earlier.rounds, s.rounds...)
 		}
-		for _, m := range compared {
-			readings := run.Rounds.Readings(m.Metric)
-			for _, subject := range readings.Subjects() {
-				found := newSeries(m, readings.Of(subject))
-				switch s := byName[found.name]; {
-				case len(found.runs[0]) == 0:
-				case s == nil:
-					byName[found.name], all = found, append(all, found)
-				default:
-					s.runs, s.rounds = append(s.runs, found.runs...), append(s.rounds, found.rounds...)
-				}
+	}
+	return list
+}
+
+// findSeries returns the series with the given name, or nil.
+func findSeries(list []*series, name string) *series {
+	for _, s := range list {
+		if s.name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// seriesOfRun returns the series of one run.
+func seriesOfRun(run *results.Run) (list []*series) {
+	compared := volumeMetrics
+	if run.Cluster != nil {
+		compared = clusterMetrics
+	}
+	for _, m := range compared {
+		readings := run.Rounds.Readings(m.Metric)
+		for _, subject := range readings.Subjects() {
+			if s := newSeries(m, readings.Of(subject)); s != nil {
+				list = append(list, s)
 			}
 		}
 	}
-	return all
+	return list
 }
 
-// newSeries returns the series of the readings of one run and subject.
+// newSeries returns the series of the readings of one run and subject, or nil if none has a finite value.
 func newSeries(m metric, readings measure.Readings) *series {
-	id := m.stat.ID(m.Metric)
-	s := &series{id: id, name: id, unit: m.Unit(), runs: make([][]float64, 1), rounds: readings.Rounds()}
-	if subject := readings[0].Subject; subject != "" {
-		s.name += " (" + subject + ")"
-	}
+	var values []float64
 	for _, r := range readings {
 		if x, ok := results.StatOf(m.stat, r); ok && measure.Finite(x) != nil {
-			s.runs[0] = append(s.runs[0], x)
+			values = append(values, x)
 		}
+	}
+	if len(values) == 0 {
+		return nil
+	}
+	id := m.stat.ID(m.Metric)
+	s := &series{id: id, name: id, unit: m.Unit(), runs: [][]float64{values}, rounds: readings.Rounds()}
+	if subject := readings[0].Subject; subject != "" {
+		s.name += " (" + subject + ")"
 	}
 	return s
 }
