@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -225,26 +224,6 @@ func (g *group) overhead(seconds float64) float64 {
 		}
 	}
 	return bytes
-}
-
-// isStoreFull reports whether a publish was rejected because a server, its volume or the account is full.
-func isStoreFull(err error) bool {
-	response := jsload.APIError(err)
-	return response.ErrorCode == codeNoResources || response.ErrorCode == codeAccountFull ||
-		strings.Contains(response.Description, "no space left")
-}
-
-// stopForRejection ends the load because a server answered with an error.
-func (c *check) stopForRejection(err error) {
-	kind := results.Rejected
-	if isStoreFull(err) {
-		kind = results.StoreFull
-	}
-	if response := jsload.APIError(err); response.ErrorCode != 0 {
-		request, _, _ := strings.Cut(err.Error(), ":") // such as "publish"
-		err = fmt.Errorf("%s: %s (error %d)", request, response.Description, response.ErrorCode)
-	}
-	c.abort(incident{err, kind})
 }
 
 // guardStorage ends the load if a volume is full, or if the Raft logs may have outgrown the footprint by half

@@ -1,0 +1,214 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"storebench/internal/activity"
+	"storebench/internal/engine/runner"
+	"storebench/internal/load"
+	"storebench/internal/nats/jsload"
+	"storebench/results"
+)
+
+// On a live account the load stops if one ack or get takes maxLiveAck, or if the mean latency of one second
+// exceeds both minSlowAck and liveSlowdown times the mean of the fastest second.
+const (
+	maxLiveAck   = time.Second
+	minSlowAck   = 50 * time.Millisecond
+	liveSlowdown = 5
+)
+
+// warmup returns the time at the start of the load that is not measured.
+func (c *check) warmup() time.Duration {
+	if c.req.AllowLive {
+		return rampTime
+	}
+	return warmupTime
+}
+
+// measure runs the workload and the probes, and adds their measurements to the run.
+//
+//	| warm-up | round 0 | round 1 | ... | last round | drain |
+//	          ^ c.rounds.start
+//	          |<------------ c.duration ------------>|
+func (c *check) measure(ctx context.Context) error {
+	watching, stop := context.WithCancel(ctx)
+	var watchers sync.WaitGroup
+	// The first load to start fixes the schedule of the rounds, and starts the watchers.
+	var first sync.Once
+	started := func(now time.Time) {
+		first.Do(func() {
+			c.rounds = newSchedule(now, c.warmup(), c.duration)
+			c.watchServers(watching, &watchers)
+			watchers.Go(func() { c.supervise(watching) })
+			if c.req.ObserveLive != nil {
+				watchers.Go(func() { c.meter.Watch(watching, c.req.ObserveLive) })
+			}
+		})
+	}
+	var loads errgroup.Group
+	for _, g := range c.groups {
+		if g.Rate > 0 {
+			loads.Go(func() error { return c.publishAll(ctx, g, started) })
+		}
+		if g.GetRate > 0 {
+			loads.Go(func() error { return c.getAll(ctx, g, started) })
+			watchers.Go(func() { g.keepSeeded(watching) })
+		}
+	}
+	err := loads.Wait()
+	if !c.rounds.start.IsZero() {
+		sinceWarmup := max(0, time.Since(c.rounds.start))
+		c.run.Cluster.Seconds = min(sinceWarmup, c.duration).Seconds()
+	}
+	c.drain()
+	stop()
+	watchers.Wait()
+	c.run.Cluster.MaxAckPending = int(c.consumers.MaxAckPending.Load())
+	c.record()
+	return err
+}
+
+// drain waits up to drainTime for the outstanding deliveries. It also waits after an abort, because messages
+// in flight would otherwise count as lost.
+func (c *check) drain() {
+	deadline := time.Now().Add(drainTime)
+	for c.backlog() > 0 && time.Now().Before(deadline) {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// publishAll runs the publishes of one group. It calls started before the first publish.
+func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time)) error {
+	acks := c.meter.Counter(activity.Messages, g.BatchSize())
+	stopMeter := acks.Start()
+	defer stopMeter()
+	publish := func(n int64, due time.Time) { c.publish(g, n, due, acks) }
+	return c.runOpenLoop(ctx, g.PublishRate(), &g.ack, started, publish)
+}
+
+// runOpenLoop calls send rate times per second, with the number of the request and the time at which it was
+// due. On a live account, the rate rises gradually. Requests that were never sent are added to latency.
+func (c *check) runOpenLoop(
+	ctx context.Context, rate float64, latency *series, started func(time.Time), send func(n int64, due time.Time),
+) error {
+	// There are enough workers to keep the rate even if every request times out.
+	inFlight := math.Ceil(rate * jsload.PublishTimeout.Seconds())
+	config := load.Config{
+		Workers:  int(min(maxInFlight, inFlight)),
+		Pacer:    load.Open{Rate: rate},
+		Clock:    load.NewTimerClock(),
+		Warmup:   c.warmup(),
+		Duration: c.duration,
+		Grace:    jsload.PublishTimeout + time.Second,
+	}
+	if c.req.AllowLive {
+		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
+	}
+	var begin time.Time
+	config.Started = func(now time.Time) {
+		begin = now
+		started(now)
+	}
+	out, err := load.Run(ctx, config, func(_ int, n int64) error {
+		due, _ := config.Pacer.Due(n)
+		send(n, begin.Add(due))
+		return nil // a worker would stop after repeated errors
+	})
+	if err == nil {
+		latency.addUnsent(&c.rounds, out.Missed+out.Unfinished)
+	}
+	return err
+}
+
+// publish sends publish n of a group, and records its latency from the time at which it was due.
+func (c *check) publish(g *group, n int64, due time.Time, acks activity.Counter) {
+	if c.req.AllowLive {
+		slow := time.AfterFunc(maxLiveAck, func() { c.stopLiveLoad("acks", "one took over "+maxLiveAck.String()) })
+		defer slow.Stop()
+	}
+	target, firstMessage := c.layout.Locate(g.index, n)
+	leader := c.streams[target.Index].leader.Load()
+	ack, err := c.publisher.Publish(g.index, n)
+	if jsload.IsRejection(err) {
+		c.stopForRejection(err)
+	} else if err != nil && c.req.AllowLive {
+		c.stopLiveLoad("acks", err.Error())
+	}
+	g.ack.add(&c.rounds, due, time.Since(due), err)
+	c.totals.publishes.add(&c.rounds, due, err)
+	if leader != nil {
+		leader.ack.add(&c.rounds, due, time.Since(due), err)
+	}
+	if err != nil {
+		return
+	}
+	acks.Add(target.Index, time.Since(due))
+	if g.GetRate > 0 {
+		g.gets.getters[target.Position].Stored(firstMessage, ack)
+	}
+	if g.EraseRate > 0 {
+		go c.publisher.Erase(g.index, n, ack)
+	}
+}
+
+// backlog returns the deliveries that are still due for the acknowledged messages.
+func (c *check) backlog() (due int64) {
+	for _, g := range c.groups {
+		due += c.backlogOf(g)
+	}
+	return due
+}
+
+func (c *check) backlogOf(g *group) int64 {
+	return max(0, c.publisher.Deliveries(g.index)-g.delivered.Load())
+}
+
+// supervise reports progress and samples the backlog every second. It aborts the load if storage runs out, if
+// a live account slows down, or, with FailFast, a while after the first failed request.
+func (c *check) supervise(ctx context.Context) {
+	var sinceFailure time.Duration
+	for range ticks(ctx, time.Second) {
+		remaining := time.Until(c.rounds.start) + c.duration + drainTime
+		c.req.Observe(runner.Progress{Step: "workload", Round: 1, Rounds: 1, Remaining: remaining})
+		if !c.publisher.Clients[0].Conn().IsConnected() {
+			c.totals.disconnected += time.Second
+		}
+		c.totals.backlog = append(c.totals.backlog, float64(c.backlog()))
+		acks := c.totals.publishes.lap()
+		gets := c.totals.gets.lap()
+		failed := c.totals.publishes.firstError() != nil || c.totals.gets.firstError() != nil
+		if failed {
+			sinceFailure += time.Second
+		}
+		c.guardStorage(ctx, failed)
+		switch {
+		case c.req.AllowLive && acks.slowedDown():
+			c.stopLiveLoad("acks", acks.describeRise())
+		case c.req.AllowLive && gets.slowedDown():
+			c.stopLiveLoad("gets", gets.describeRise())
+		case c.req.FailFast && sinceFailure > roundLength:
+			// One round is long enough for an election, and for the probes to show the cause.
+			c.abort(errFailFast)
+		}
+	}
+}
+
+// stopLiveLoad ends the load on a live account, with an incident that has the rate reached so far.
+// requests is "acks" or "gets".
+func (c *check) stopLiveLoad(requests, reason string) {
+	rampLeft := time.Until(c.rounds.start).Seconds() / rampTime.Seconds()
+	share := min(1, 1-rampLeft) // of the full rate
+	reached := fmt.Sprintf("%.0f msg/s", share*c.run.Workload.Rate())
+	if rate := c.run.Workload.GetRate(); rate > 0 {
+		reached += fmt.Sprintf(" and %.0f gets/s", share*rate)
+	}
+	err := fmt.Errorf("%s slowed down at %s: %s", requests, reached, reason)
+	c.abort(incident{err, results.LiveImpact})
+}
