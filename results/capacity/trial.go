@@ -1,0 +1,154 @@
+package capacity
+
+import (
+	"cmp"
+	"slices"
+
+	"storebench/internal/metrics"
+	"storebench/internal/units"
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/measure"
+)
+
+// Load is the size of a workload that has grown or shrunk as a whole.
+type Load struct {
+	Factor    float64    `json:"factor"` // of the plan's workload
+	Rate      float64    `json:"messages_per_second"`
+	Streams   int        `json:"streams"`
+	Consumers int        `json:"consumers"`
+	Store     units.Size `json:"store,omitempty"` // see workload.StreamGroup.StoreSize
+}
+
+// Trial is the evaluation of one load. Times are in seconds.
+type Trial struct {
+	Load         `json:"load"`
+	SyncInterval workload.SyncInterval `json:"sync_interval"`
+	Seconds      float64               `json:"seconds"` // for which the workload was to run
+	// Status is the verdict of check, without the warnings that do not depend on the load, such as about
+	// fsync latency. Unless the volume failed, it is inconclusive if MachineLimit is set.
+	Status results.Status `json:"status"`
+	// MachineLimit is the resource of the machine that caused a miss, or let only a part of the load run.
+	MachineLimit measure.Resource `json:"machine_limit,omitempty"`
+	// Problems are the findings that decided Status, the most important first. Findings that the CPUs
+	// caused are last.
+	Problems []evaluate.Finding `json:"problems,omitempty"`
+	// Bottleneck is the first of Problems that warned or failed because of the volume, if any.
+	Bottleneck *evaluate.Finding `json:"-"`
+	// Shares are the fractions of the volume's capacity that the load used, by metric, such as
+	// metrics.IOPSShare.
+	Shares map[metrics.Metric]float64 `json:"shares,omitempty"`
+	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs. Each
+	// counts as a fraction of the value at which it fails, so the volume is expected to fail at a Used of 1.
+	Used float64 `json:"-"`
+
+	Run       *results.Run        `json:"-"`
+	Findings  []evaluate.Finding  `json:"-"`
+	Resources []evaluate.Headroom `json:"-"`
+}
+
+// dependsOnLoad reports whether a smaller or larger workload can change the finding.
+func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
+	return f.Metric().Is(metrics.Derived) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
+}
+
+// OfTrial evaluates a trial as a check of its workload.
+func OfTrial(t results.Trial) Trial { return summarize(&t.Run, t.Factor, evaluate.Run(&t.Run)) }
+
+// summarize returns the result of a run at factor times the plan's workload, which has the verdict v.
+func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
+	w := run.Workload
+	t := Trial{
+		Load: Load{
+			Factor: factor, Rate: w.Rate(), Streams: w.StreamCount(), Consumers: w.ConsumerCount(),
+			Store: w.StoreSize(),
+		},
+		SyncInterval: w.Server.SyncInterval,
+		Seconds:      run.StepOf(metrics.Backlog).Seconds,
+		Status:       results.Pass,
+		Run:          run,
+		Findings:     v.Findings,
+		Resources:    v.Resources,
+	}
+	t.addProblems(v.Problems())
+	if v.Demand != nil {
+		t.addShares(*v.Demand)
+		if v.Demand.Fraction < 1 { // only a part of the workload ran
+			t.MachineLimit = v.Demand.LimitedBy
+		}
+	}
+	incomplete := v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0
+	if t.MachineLimit != "" || incomplete {
+		t.Status = max(t.Status, results.Inconclusive)
+	}
+	return t
+}
+
+// addProblems sets Problems, Status and Bottleneck from the problems of the trial's verdict. A problem that
+// the CPUs caused sets MachineLimit instead of Status. A warning that does not depend on the load is left
+// out.
+func (t *Trial) addProblems(problems []evaluate.Finding) {
+	var causedByCPUs []evaluate.Finding
+	for _, f := range problems {
+		status := f.Outcome.Status()
+		switch {
+		case f.Reason == evaluate.Saturated: // the overload has a finding of its own
+		case dependsOnLoad(t.Run, f) && f.LimitedByCPUs():
+			t.MachineLimit = measure.ResourceCPUs
+			causedByCPUs = append(causedByCPUs, f)
+		case status >= results.Inconclusive, dependsOnLoad(t.Run, f):
+			t.Status = max(t.Status, status)
+			t.Problems = append(t.Problems, f)
+			missed := status == results.Warn || status == results.Fail
+			if missed && t.Bottleneck == nil {
+				t.Bottleneck = &f
+			}
+		}
+	}
+	t.Problems = append(t.Problems, causedByCPUs...)
+	// Drop mere consequences. Steps go unmeasured after a failure or a timeout, which has a finding of its
+	// own.
+	t.Problems = slices.DeleteFunc(t.Problems, func(f evaluate.Finding) bool {
+		abortedByCPUs := causedByCPUs != nil && f.IsIncident(results.Aborted)
+		return f.Outcome == evaluate.NotMeasured || abortedByCPUs
+	})
+}
+
+// addShares sets Shares and Used.
+func (t *Trial) addShares(d evaluate.Demand) {
+	t.Shares = map[metrics.Metric]float64{}
+	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
+		uses := evaluate.Uses(t.Run, d, metric)
+		if uses == nil {
+			continue
+		}
+		if share := evaluate.TotalShare(uses); measure.Finite(share) != nil {
+			t.Shares[metric] = share
+			t.Used = max(t.Used, share/failingShare(t.Run.Thresholds, metric))
+		}
+	}
+	// The headrooms also cover serial fsyncs, and random reads that grow faster than the load.
+	for _, h := range t.Resources {
+		if h.Unit == units.Ratio && h.Limit > 0 {
+			t.Used = max(t.Used, 1/h.Limit)
+		}
+	}
+	if t.Run.Volume.SizeBytes > 0 {
+		required, available := evaluate.Space(t.Run)
+		t.Used = max(t.Used, required/available)
+	}
+}
+
+// failingShare returns the value at which a share metric fails. Without a threshold, that is 1: the whole
+// volume.
+func failingShare(thresholds []profiles.Threshold, metric metrics.Metric) float64 {
+	var share float64
+	for _, t := range thresholds {
+		if t.Metric == metric && t.Level == profiles.LevelFail {
+			share = t.Value
+		}
+	}
+	return cmp.Or(share, 1)
+}
