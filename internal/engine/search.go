@@ -8,8 +8,8 @@ import (
 	"storebench/results/capacity"
 )
 
-// The loads of the trials are levels of one fixed series, so that two plans choose among the same ones. Level
-// 0 is the workload as given, and each further one is about a quarter higher.
+// The loads of the trials are levels of one fixed series, so that two plans choose among the same loads.
+// Level 0 is the workload as given, and each further level is about a quarter higher.
 //
 //	level   -10  -1   0  1     2    3  ...  9  10
 //	factor  0.1  0.8  1  1.25  1.6  2  ...  8  10
