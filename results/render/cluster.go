@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
 )
 
 // clusterHeader is Check.header for a running cluster.
@@ -73,4 +76,77 @@ func (r Check) serversPart() page.Part {
 		p.Rows = append(p.Rows, row)
 	}
 	return p
+}
+
+// describeClusterCause is describeCause for a running cluster.
+func (d *description) describeClusterCause(run *results.Run) {
+	const checkDir = "storebench check DIR on an empty volume of the same kind"
+	c := d.Cause
+	servers := cmp.Or(strings.Join(c.Servers, ", "), "the servers")
+	fix := "check the log and the CPU usage of " + servers + ", and run " + checkDir
+	switch c.Name {
+	case cause.Unavailable:
+		fix = "check the log, the restarts, the free space and the network of " + servers
+	case cause.ServerError:
+		fix = "check the servers' logs, and change any limit that the error names"
+	case cause.CPU:
+		d.cause, fix = "this client", "give storebench more CPU, or run it on another machine than the servers"
+	case cause.Device:
+		d.cause, fix = "storage", "use faster storage for "+servers+"; "+checkDir+" shows what it lacks"
+	case cause.NetworkOrCPU:
+		fix = "check the CPU usage and the network of " + servers +
+			"; if all servers are slow, also the network of this client"
+	case cause.Unknown:
+		d.evidence = []string{"the evidence does not separate storage, network and CPU"}
+	}
+	if len(c.Servers) > 0 && c.Name != cause.Unavailable {
+		d.cause += " on " + servers
+	}
+	d.evidence, d.fix = append(d.evidence, describeSign(run, d.Finding)...), cmp.Or(d.fix, fix)
+}
+
+// describeSign returns what was observed of the cause of a finding in a running cluster.
+func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
+	c := f.Cause
+	seconds := func(x float64) string { return formatValue(x, units.Seconds) }
+	switch c.Sign {
+	case cause.SlowProbes:
+		text := fmt.Sprintf("on average, a round trip took %s and a replicated write %s",
+			seconds(c.Delay.RoundTrip), seconds(c.Delay.Write))
+		if c.Delay.Fsync > 0 {
+			text += ", to which an fsync added " + seconds(c.Delay.Fsync)
+		}
+		if len(c.Servers) != 1 {
+			text = withDetail(text, c.Delay.Server)
+		}
+		return []string{text}
+	case cause.NoProbe:
+		return []string{"no probe could be placed on " + cmp.Or(f.Subject, "the servers") + " as the leader"}
+	case cause.LostElections:
+		return []string{"it kept up as a follower, but lost every election, in which a candidate must fsync its vote"}
+	case cause.Silence:
+		return []string{fmt.Sprintf("%s did not answer its peers for %s; it was down, cut off, hung or out of space",
+			c.Servers[0], formatSeconds(c.Value))}
+	case cause.NoConnection:
+		return []string{"this client could not connect to any server for " + formatSeconds(c.Value)}
+	case cause.LateTimers:
+		return []string{"its timers ran " + seconds(c.Value) + " late on average"}
+	case cause.AckLimit:
+		return []string{fmt.Sprintf("the servers limit max_ack_pending to %.0f", c.Value)}
+	case cause.FailedPublishes:
+		for _, r := range run.Rounds.Readings(metrics.PublishAck) {
+			all = append(all, r.Warnings...)
+		}
+	case cause.FailedGets:
+		for _, r := range run.Rounds.Readings(metrics.Get) {
+			all = append(all, r.Warnings...)
+		}
+	case cause.Rejection:
+		for _, in := range run.Incidents {
+			if in.Kind == results.Rejected || in.Kind == results.StoreFull {
+				all = append(all, in.Detail)
+			}
+		}
+	}
+	return unique(all)
 }

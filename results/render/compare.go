@@ -119,9 +119,6 @@ func formatMedians(x results.Change) (before, now string) {
 	return format(x.Base), format(x.New)
 }
 
-// moreRuns is the advice for a comparison with too much noise.
-const moreRuns = "save three or more runs per side, and pass them to storebench compare"
-
 // warnings lists the caveats of a comparison.
 func (c Comparison) warnings() page.Part {
 	var warnings, contended []string
@@ -199,21 +196,6 @@ func formatHeadroom(c *compare.Candidate) string {
 		return missing
 	}
 	return formatFactor(c.Headroom.Ratio)
-}
-
-// formatFactor formats a multiple with about three significant digits, such as "1.14×".
-func formatFactor(x float64) string {
-	switch {
-	case x < .01:
-		return "<0.01×"
-	case x < 9.995:
-		return fmt.Sprintf("%.2f×", x)
-	case x < 99.95:
-		return fmt.Sprintf("%.1f×", x)
-	case x < 1e6:
-		return units.Number(x) + "×"
-	}
-	return ">1e6×"
 }
 
 // runOf returns the run that a finding of a candidate is about. Only thresholds are about all of its runs.
@@ -310,17 +292,6 @@ func (c Comparison) changeName(x results.Change) string {
 		return x.Candidate + ": " + x.Name
 	}
 	return x.Name
-}
-
-// formatRatio formats a ratio as a percentage, or as a factor if it is large.
-func formatRatio(ratio *float64) string {
-	switch {
-	case ratio == nil:
-		return missing
-	case *ratio >= 2:
-		return formatFactor(*ratio)
-	}
-	return fmt.Sprintf("%+.0f%%", 100*(*ratio-1))
 }
 
 // runTable lists the runs behind each candidate.

@@ -170,3 +170,44 @@ func joinLabels(labels map[string]string) string {
 
 // sanitize replaces control characters, which XML forbids, and invalid UTF-8.
 func sanitize(s string) string { return strings.Map(escape.Printable, s) }
+
+// formatFactor formats a multiple with about three significant digits, such as "1.14×".
+func formatFactor(x float64) string {
+	switch {
+	case x < .01:
+		return "<0.01×"
+	case x < 9.995:
+		return fmt.Sprintf("%.2f×", x)
+	case x < 99.95:
+		return fmt.Sprintf("%.1f×", x)
+	case x < 1e6:
+		return units.Number(x) + "×"
+	}
+	return ">1e6×"
+}
+
+// formatRatio formats a ratio as a percentage, or as a factor if it is large.
+func formatRatio(ratio *float64) string {
+	switch {
+	case ratio == nil:
+		return missing
+	case *ratio >= 2:
+		return formatFactor(*ratio)
+	}
+	return fmt.Sprintf("%+.0f%%", 100*(*ratio-1))
+}
+
+func formatOptionalMillis(seconds *float64) string {
+	if seconds == nil {
+		return missing
+	}
+	return formatMillis(*seconds)
+}
+
+// labeled returns text after a label, or "" if text is empty.
+func labeled(label, text string) string {
+	if text == "" {
+		return ""
+	}
+	return label + text
+}

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -135,3 +136,32 @@ func (c Comparison) scopeLines() (lines page.Lines) {
 	lines.Add("Undecided", withPeriod(strings.Join(undecided, "; ")))
 	return lines
 }
+
+// baselineReason says why the comparison with a baseline did not pass, and what to do.
+func baselineReason(b *results.Baseline) (reason, fix string) {
+	const sameSteps = "compare two runs that completed the same steps"
+	var items []string
+	for _, x := range changesWith(b.Changes, b.Status) {
+		items = append(items, describeChange(x.Name, x))
+	}
+	switch {
+	case items != nil && b.Status == results.Fail:
+		return strings.Join(items, "; "), "find out what changed, or make this run the new baseline; " +
+			"a volume without provisioned performance can also drift, so there " + moreRuns
+	case items != nil:
+		return strings.Join(items, "; ") + ", which noise or CPU contention can explain", moreRuns
+	case b.Unmatched != nil:
+		return "measured in only one of the two runs: " + strings.Join(b.Unmatched, ", "), sameSteps
+	}
+	return "one of the two runs skipped or did not finish a step", sameSteps
+}
+
+// changesWith returns the changes that have a status at the regression gate.
+func changesWith(changes []results.Change, status results.Status) []results.Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(x results.Change) bool {
+		return x.Status == nil || *x.Status != status
+	})
+}
+
+// moreRuns is the advice for a comparison with too much noise.
+const moreRuns = "save three or more runs per side, and pass them to storebench compare"

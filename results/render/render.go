@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 
 	"storebench/internal/page"
 	"storebench/results"
@@ -85,4 +86,15 @@ func folded(parts ...page.Part) []page.Part {
 		parts[i].Folded = true
 	}
 	return parts
+}
+
+// unique returns the first occurrence of each element, in order, without zero values. It is never nil.
+func unique[T comparable](all []T) []T {
+	var zero T
+	seen := map[T]bool{zero: true}
+	return slices.DeleteFunc(append([]T{}, all...), func(x T) bool {
+		duplicate := seen[x]
+		seen[x] = true
+		return duplicate
+	})
 }

@@ -184,3 +184,93 @@ func (r Check) thresholdCounts() string {
 	}
 	return fmt.Sprintf("Thresholds: %s (%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed)
 }
+
+// symbols mark the outcome in a table row.
+var symbols = map[string]string{
+	"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-",
+}
+
+// rows returns the deciding finding of each row of the tables. Thresholds of steps that did not run have no row.
+func (r Check) rows() []evaluate.Finding { return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut) }
+
+// leftOut reports whether the step of a threshold was skipped, by the user or because the run had already failed.
+func (r Check) leftOut(f evaluate.Finding) bool {
+	afterFailure := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
+	return f.Outcome == evaluate.Skipped || f.Outcome == evaluate.NotMeasured && afterFailure
+}
+
+// thresholdsPart returns the thresholds that have no row in the latency table.
+func (r Check) thresholdsPart() page.Part {
+	p := resultTable("CAPACITY AND FAILOVER", r.thresholdRows())
+	if r.Run.Cluster != nil {
+		p.Columns[0] = "STEADY STATE"
+	}
+	var footnotes []string
+	if rates := r.volumeRates(); rates != "" && len(p.Rows) > 0 {
+		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
+	}
+	if reads := evaluate.RandomReadsOf(r.Run); reads != nil {
+		if use := reads.Use(); use.Capacity.Metric == metrics.BlockLoad {
+			footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
+				formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
+		}
+		warmup := describeWarmup(reads.Warmup())
+		if slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {
+			warmup = "The wait during a warm-up is unknown, because requests queue even with a warm cache."
+		}
+		footnotes = append(footnotes, warmup)
+	}
+	if seconds := r.Run.Rounds.Readings(metrics.FullScan).Median(); seconds > 0 {
+		stream := "the largest stream"
+		if unknownSizes(r.Run.Workload) != nil {
+			stream += " of known size"
+		}
+		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source "+
+			"can block its publishes for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds)))
+	}
+	p.Rest = strings.Join(unique(footnotes), " ")
+	return p
+}
+
+// basis returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
+func (r Check) basis(f evaluate.Finding) string {
+	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
+	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
+		return "no random reads"
+	case r.Run.StepOf(f.Metric()).Fraction > 0:
+		return "reduced load"
+	case s.Seconds == 0:
+		return ""
+	case s.CPUBound():
+		return "CPU-bound"
+	}
+	return "disk-bound"
+}
+
+// volumeRates returns the capacity that was measured, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
+func (r Check) volumeRates() string {
+	var rates []string
+	var quota string
+	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
+		c := evaluate.CapacityOf(&r.Run.Recording, m)
+		text := formatValue(c.Value, m.Unit())
+		switch {
+		case len(c.Readings) == 0 || r.Run.HasIncident(results.Stalled):
+			continue
+		case m == metrics.WriteIOPS:
+			text = formatCount(c.Value) + " IOPS"
+		case m == metrics.WriteThroughput:
+			text += " written"
+		default:
+			text += " read"
+		}
+		if c.AtLeast {
+			text = "at least " + text
+		}
+		rates = append(rates, text)
+		if c.AtLeast && r.Run.Host.UsableCPUs() < float64(r.Run.Host.CPUs) {
+			quota = fmt.Sprintf("under a quota of %.3g CPUs", r.Run.Host.UsableCPUs())
+		}
+	}
+	return withDetail(strings.Join(rates, ", "), quota)
+}

@@ -92,14 +92,6 @@ func (r Check) verdictLines(paint painter) []string {
 	return lines
 }
 
-// labeled returns text after a label, or "" if text is empty.
-func labeled(label, text string) string {
-	if text == "" {
-		return ""
-	}
-	return label + text
-}
-
 // tableLines aligns a table whose rows begin with a status symbol. The last column is at least as wide as a usual
 // threshold. The first two share the width that the others leave, so a short title makes room for a long result.
 func tableLines(p page.Part, paint painter) (lines []string) {

@@ -1,0 +1,135 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"storebench/internal/metrics"
+	"storebench/internal/units"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/system"
+)
+
+// notTested lists the risks that the run did not cover, such as power loss.
+func (r Check) notTested() string {
+	run := r.Run
+	if run.Cluster != nil {
+		return strings.Join(append(clusterNotTested(run), quietGroups(run)...), ", ") + "."
+	}
+	items := quietGroups(run)
+	if !r.ranWorkload() {
+		items = append(items, "the workload")
+	}
+	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
+		item := "no-op fsync"
+		if run.Volume.Device.Name == "" {
+			item += " (no device or FUSE daemon is visible)"
+		}
+		items = append(items, item)
+	}
+	if r.ranWorkload() && !hasOldReaders(run.Workload) {
+		items = append(items, "lagging or replaying consumers")
+	}
+	lacksGets := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && g.GetRate == 0 }
+	if r.ranWorkload() && slices.ContainsFunc(run.Workload.Streams, lacksGets) {
+		items = append(items, "KV gets (use --get-rate)")
+	}
+	items = append(items, startupNotTested(run)...)
+	if r.Verdict.Durability == system.DurabilityAssumed {
+		items = append(items, "power loss (so durability is only assumed)")
+	} else {
+		items = append(items, "power loss")
+	}
+	if !run.Profile.Soak {
+		items = append(items, "burst credits")
+	}
+	if run.TestCluster == nil {
+		items = append(items, "a cluster")
+	} else {
+		items = append(items, "network")
+	}
+	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
+}
+
+// startupNotTested lists the start-up times that a run lacks.
+func startupNotTested(run *results.Run) []string {
+	const afterCrash = "start-up after a crash and full scans"
+	switch unknown := unknownSizes(run.Workload); {
+	case run.StepOf(metrics.Startup).Name == "":
+		return []string{"start-up"}
+	case len(run.Workload.Streams) == 1 && unknown != nil:
+		return []string{afterCrash + " (use --stored)"}
+	case unknown != nil:
+		return []string{afterCrash + " of " + strings.Join(unknown, " and ") + " (set stored)"}
+	}
+	return nil
+}
+
+// unknownSizes returns the names of the groups of w whose size is unknown.
+func unknownSizes(w workload.Workload) (names []string) {
+	for _, g := range w.Streams {
+		if _, known := g.FullSize(); !known {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+// hasOldReaders reports whether any consumer of w reads cold blocks.
+func hasOldReaders(w workload.Workload) bool {
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
+		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdRate(c) > 0 })
+	})
+}
+
+// quietGroups names the operations that were measured for some stream groups, but not for one whose rate is
+// too low for a message to be due.
+func quietGroups(run *results.Run) (items []string) {
+	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.PublishAck} {
+		readings := run.Rounds.Readings(m)
+		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
+		for _, g := range run.Workload.Streams {
+			if byGroup && g.Rate > 0 && len(readings.Of(g.Name)) == 0 {
+				items = append(items, withDetail(m.Title()+" of "+g.Name, "no message was due"))
+			}
+		}
+	}
+	return items
+}
+
+// caveats explains what the check of a volume cannot show, whatever its verdict.
+func caveats(run *results.Run) []string {
+	if run.Cluster != nil {
+		return nil // the summary lists them all
+	}
+	longer := "--profile soak"
+	if run.Profile.Soak {
+		longer = "a longer --duration"
+	}
+	took := formatWholeSeconds(run.Since(run.Ended))
+	all := []string{
+		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
+		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
+	}
+	var written units.Size
+	canary := run.StepOf(metrics.IOStall).Name // it saw the same bytes
+	for _, r := range run.Rounds {
+		if d := r.System.Device; d != nil && r.Step != canary {
+			written += units.Size(d.WrittenBytes)
+		}
+	}
+	if written > 0 && !run.Profile.Soak {
+		all = append(all,
+			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
+	}
+	if run.Volume.Device.Name == "" {
+		all = append(all, "causes below the file system: this volume has no block device in /proc/diskstats")
+	}
+	if run.TestCluster != nil {
+		return append(all,
+			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
+	}
+	return append(all, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
+}
