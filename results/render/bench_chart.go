@@ -21,7 +21,7 @@ func (r Bench) charts(t capacity.Table) (charts []*chart) {
 		c.addSeries(r.cellCurves(t, rows)...)
 		charts = append(charts, c)
 	}
-	if !timesOperations(t.Metric) { // a round is one event, which has no rate
+	if !measuresSingleOperations(t.Metric) { // a round is one event, which has no rate
 		return charts
 	}
 	if len(r.Cells) == 1 { // the rounds of several cells alternate

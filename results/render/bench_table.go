@@ -45,8 +45,8 @@ func (a axis) varies(t capacity.Table) bool {
 	})
 }
 
-// columnsOf returns the axes that are columns of t: those that vary, concurrency and the semaphore.
-func columnsOf(t capacity.Table) []axis {
+// columnAxes returns the axes that are columns of t: those that vary, concurrency and the semaphore.
+func columnAxes(t capacity.Table) []axis {
 	return slices.DeleteFunc(slices.Clone(axes), func(a axis) bool {
 		return a.text(t.Rows[0].Settings) == "" || a.number == nil && !a.varies(t)
 	})
@@ -98,7 +98,7 @@ func benchTable(t capacity.Table) page.Part {
 		shared = append(shared, "cold cache")
 	}
 	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
-	columns, hasSemaphore := columnsOf(t), t.Rows[0].Semaphore > 0
+	columns, hasSemaphore := columnAxes(t), t.Rows[0].Semaphore > 0
 	if p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean"); hasSemaphore {
 		p.Columns = append(p.Columns, "#wait")
 	}
@@ -135,10 +135,10 @@ func rateCell(r capacity.Row) string {
 
 // otherMeasurements returns what the cells of t measured besides their latency.
 func (r Bench) otherMeasurements(t capacity.Table) page.Part {
-	p := measurementsPart(benchTitle(t)+": other measurements", axisHeaders(columnsOf(t))...)
+	p := measurementsPart(benchTitle(t)+": other measurements", axisHeaders(columnAxes(t))...)
 	for _, row := range t.Rows {
 		inTable := func(m metrics.Metric) bool { return m == t.Metric }
-		addMeasurements(&p, r.Rounds.OfStep(row.Step), inTable, axisCells(columnsOf(t), row)...)
+		addMeasurements(&p, r.Rounds.OfStep(row.Step), inTable, axisCells(columnAxes(t), row)...)
 	}
 	return p
 }

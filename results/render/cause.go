@@ -64,7 +64,7 @@ func (d *description) describeCause(run *results.Run) {
 		}
 		d.evidence, d.fix = append([]string{state}, d.evidence...), fixes[c.Name]
 	default:
-		if d.fsyncBound(run) && c.Name != cause.CPU {
+		if d.isFsyncBound(run) && c.Name != cause.CPU {
 			d.evidence = []string{"the fsync rate is below the message rate"}
 		}
 		d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
@@ -93,9 +93,9 @@ func (d *description) describeStartupCause(run *results.Run) {
 		"(container.merge.startupProbe in the Helm chart), %s, or use %s", capacity.FailureThreshold(s.Seconds), less, faster)
 }
 
-// fsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
+// isFsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
 // wait for an fsync, or whose erases and atomic batches do.
-func (d description) fsyncBound(run *results.Run) bool {
+func (d description) isFsyncBound(run *results.Run) bool {
 	aboutMessages := d.Threshold != nil && (d.Threshold.IsMessageRate() || d.Metric() == metrics.Backlog)
 	w := run.Workload.Only(d.Subject)
 	const minBusy = 0.25 // of the time, in which a stream waits for its fsyncs
@@ -129,9 +129,9 @@ func (d description) specificFix(run *results.Run) string {
 		return "use a volume with more throughput, or spread the messages over more streams"
 	case !d.AboutCapacity() && (d.Metric() != metrics.BlockWrite || w.WaitsForFsync()):
 		return ""
-	case d.fsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
+	case d.isFsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
-	case d.fsyncBound(run), d.Metric() == metrics.StreamUtilization:
+	case d.isFsyncBound(run), d.Metric() == metrics.StreamUtilization:
 		return fsyncFix
 	case d.Threshold.BaseUnit() == units.BytesPerSecond, d.Metric() == metrics.ThroughputShare,
 		d.Metric() == metrics.TotalThroughputShare:

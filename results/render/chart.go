@@ -143,7 +143,7 @@ func describeLevel(t profiles.Threshold) string {
 	case t.Op == profiles.LessEqual:
 		where = "above"
 	}
-	return fmt.Sprintf("%ss %s %s", t.Level, where, formatBound(t.Metric, t.Value, t.BaseUnit()))
+	return fmt.Sprintf("%ss %s %s", t.Level, where, formatThresholdValue(t.Metric, t.Value, t.BaseUnit()))
 }
 
 // maxChartRows limits the table of a chart.

@@ -99,15 +99,15 @@ func (r Check) optionalParts(figures *chartSet) []page.Part {
 func (r Check) detailParts(atLoad string) (parts []page.Part) {
 	shown := map[[2]string]bool{} // a statistic that fails has also missed its warning threshold
 	for _, f := range r.Verdict.Problems() {
-		if f.Outcome != evaluate.NotMeasured && !shown[statisticOf(f)] {
-			shown[statisticOf(f)] = f.Threshold != nil
+		if f.Outcome != evaluate.NotMeasured && !shown[statisticKey(f)] {
+			shown[statisticKey(f)] = f.Threshold != nil
 			d := describe(r.Run, f)
 			title := strings.ToUpper(outcomeLabel(f.Outcome)) + " " + d.title
 			parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: d.lines()})
 		}
 	}
 	// Of any other latency, the summary has only the statistic that a threshold bounds.
-	rows, others := r.rows(), measurementsPart("Other measurements"+atLoad)
+	rows, others := r.rowFindings(), measurementsPart("Other measurements"+atLoad)
 	others.Rest += " The names are those of --threshold."
 	addMeasurements(&others, r.Run.Rounds, func(m metrics.Metric) bool {
 		hasValue := func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil }
@@ -117,7 +117,7 @@ func (r Check) detailParts(atLoad string) (parts []page.Part) {
 		return m.Is(metrics.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
 	})
 	return folded(append(parts, r.allThresholdsPart(), others,
-		page.BulletList("Not tested", caveats(r.Run)...),
+		page.BulletList("Not tested", volumeCaveats(r.Run)...),
 		page.Part{Title: "Environment", Lines: environment(r.Run)})...)
 }
 

@@ -48,7 +48,7 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 	axis := newTimeAxis(&r.Run.Recording)
 	for _, f := range r.Verdict.Findings {
 		if s := f.Slowdown; s != nil {
-			axis.events = append(axis.events, mark{X: s.At, Label: "slower from " + clock(r.Run, s.At), Color: "fail"})
+			axis.events = append(axis.events, mark{X: s.At, Label: "slower from " + clockTime(r.Run, s.At), Color: "fail"})
 		}
 	}
 	all := checkCharts{
@@ -116,7 +116,7 @@ func (all checkCharts) chartOf(f evaluate.Finding) *chart {
 		return all.throughput
 	case m == metrics.Backlog:
 		return all.backlog
-	case !boundsLatency(f):
+	case !isLatencyThreshold(f):
 		return nil
 	case f.Threshold.Stat.Name == profiles.StatMax && all.byMetric[m] != nil:
 		return all.byMetric[m]
@@ -128,9 +128,9 @@ func (all checkCharts) chartOf(f evaluate.Finding) *chart {
 func (r Check) annotate(c *chart, f evaluate.Finding) {
 	d := describe(r.Run, f)
 	c.status = f.Outcome.Status().String()
-	c.finding = d.withValue()
+	c.finding = d.titleWithValue()
 	if f.Cause != nil && f.Cause.Name != cause.Unknown {
-		c.evidence = capitalize(d.because(2))
+		c.evidence = capitalize(d.causeWithEvidence(2))
 	}
 	if f.Threshold == nil && len(d.reasons) > 0 {
 		c.finding += ": " + d.reasons[0]
@@ -158,7 +158,7 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 
 // positionOf returns the x of the latency that a threshold was evaluated on. ok is false if that is no single point.
 func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
-	if !boundsLatency(f) {
+	if !isLatencyThreshold(f) {
 		return 0, false
 	}
 	if c.X == byPercentile {
@@ -301,7 +301,7 @@ func (r Check) marginsPart() page.Part {
 			margin = 0 // as for a count that must be 0
 		}
 		if known || isFault(f) {
-			add(f.Outcome, margin, withDetail(thresholdTitle(f), r.basis(f)), formatObserved(f), formatThreshold(*f.Threshold))
+			add(f.Outcome, margin, withDetail(thresholdTitle(f), r.titleDetail(f)), formatObserved(f), formatThreshold(*f.Threshold))
 		}
 	}
 	return p

@@ -32,12 +32,12 @@ func checkSummary(t *testing.T, r Check) {
 	if len(r.Run.Rounds) > 0 {
 		starts = append(starts, "LATENCY ")
 	}
-	for _, f := range r.rows() {
+	for _, f := range r.rowFindings() {
 		if f.Metric() == metrics.IOStall && r.Verdict.Has(evaluate.RuleStalls) {
 			starts = append(starts, `[!?✗] I/O stall, max \(\d+ stalls\)`)
 			continue
 		}
-		title := withDetail(thresholdTitle(f), r.basis(f))
+		title := withDetail(thresholdTitle(f), r.titleDetail(f))
 		if f.Metric().Is(metrics.Operation) {
 			title = r.operationTitle(f.Metric(), f.Subject)
 		}

@@ -102,11 +102,11 @@ func (d *description) describeClusterCause(run *results.Run) {
 	if len(c.Servers) > 0 && c.Name != cause.Unavailable {
 		d.cause += " on " + servers
 	}
-	d.evidence, d.fix = append(d.evidence, describeSign(run, d.Finding)...), cmp.Or(d.fix, fix)
+	d.evidence, d.fix = append(d.evidence, clusterEvidence(run, d.Finding)...), cmp.Or(d.fix, fix)
 }
 
-// describeSign returns what was observed of the cause of a finding in a running cluster.
-func describeSign(run *results.Run, f evaluate.Finding) (all []string) {
+// clusterEvidence returns what was observed of the cause of a finding in a running cluster.
+func clusterEvidence(run *results.Run, f evaluate.Finding) (all []string) {
 	c := f.Cause
 	seconds := func(x float64) string { return formatValue(x, units.Seconds) }
 	switch c.Sign {

@@ -110,7 +110,7 @@ func (c Comparison) page() page.Page {
 // describeChange returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)".
 func describeChange(name string, x results.Change) string {
 	before, now := formatMedians(x)
-	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatRatio(x.Ratio))
+	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatChange(x.Ratio))
 }
 
 func formatMedians(x results.Change) (before, now string) {
@@ -198,8 +198,8 @@ func formatHeadroom(c *compare.Candidate) string {
 	return formatFactor(c.Headroom.Ratio)
 }
 
-// runOf returns the run that a finding of a candidate is about. Only thresholds are about all of its runs.
-func runOf(c *compare.Candidate, f evaluate.Finding) *results.Run {
+// runOfFinding returns the run that a finding of a candidate is about. Only thresholds are about all of its runs.
+func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
 	same := func(other evaluate.Finding) bool {
 		return other.ID() == f.ID() && (f.Incident == nil || other.Incident != nil && *other.Incident == *f.Incident)
 	}
@@ -218,10 +218,10 @@ func candidateProblem(c *compare.Candidate) string {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
 	case f != nil && f.AboutDurability():
-		reasons = append(reasons, describe(runOf(c, *f), *f).reasons[0])
+		reasons = append(reasons, describe(runOfFinding(c, *f), *f).reasons[0])
 	case f != nil:
-		d := describe(runOf(c, *f), *f)
-		if reasons = append(reasons, d.withValue()); f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
+		d := describe(runOfFinding(c, *f), *f)
+		if reasons = append(reasons, d.titleWithValue()); f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
 			reasons[0] += " is inconclusive"
 		}
 		if d.cause != "" {
@@ -261,7 +261,7 @@ func (c Comparison) changeTable() page.Part {
 			outcome = "regression"
 		}
 		before, now := formatMedians(x)
-		p.Rows = append(p.Rows, []string{c.changeName(x), before, now, formatRatio(x.Ratio), formatNoise(x), outcome})
+		p.Rows = append(p.Rows, []string{c.changeName(x), before, now, formatChange(x.Ratio), formatNoise(x), outcome})
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	for _, candidate := range c.Failed() {
@@ -283,7 +283,7 @@ func formatNoise(x results.Change) string {
 	if x.Unit != units.Seconds { // a rate, of which Detectable is a decrease
 		factor = 1 / (1 - *x.Detectable)
 	}
-	return formatRatio(new(1/factor)) + " to " + formatRatio(&factor)
+	return formatChange(new(1/factor)) + " to " + formatChange(&factor)
 }
 
 // changeName names the metric of a change, and its candidate if several were tested.
@@ -313,7 +313,7 @@ func (c Comparison) runTable() page.Part {
 // conclusion summarizes a comparison, with what its regression gate could have missed.
 func (c Comparison) conclusion() string {
 	if c.Reference != "" {
-		return c.changeConclusion() + "." + labeled(" ", c.describeBlindness()) + labeled(" ", c.noiseAdvice())
+		return c.changeConclusion() + "." + withPrefix(" ", c.describeBlindness()) + withPrefix(" ", c.noiseAdvice())
 	}
 	return c.rankingConclusion() + "."
 }
@@ -367,7 +367,7 @@ func (c Comparison) changeConclusion() string {
 	list := func(changes []results.Change) string {
 		var items []string
 		for _, x := range changes {
-			items = append(items, c.changeName(x)+" "+formatRatio(x.Ratio))
+			items = append(items, c.changeName(x)+" "+formatChange(x.Ratio))
 		}
 		return strings.Join(items, ", ")
 	}

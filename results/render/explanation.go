@@ -60,7 +60,7 @@ func (r Check) otherFaults(problems []evaluate.Finding) string {
 	hung := r.Run.HasIncident(results.Stalled)
 	var faults []string
 	var otherFix string
-	for _, f := range firstOfEach(problems, rowOf)[1:] {
+	for _, f := range firstOfEach(problems, rowKey)[1:] {
 		if !isFault(f) || hung && !f.AboutDurability() && !f.IsIncident(results.Stalled) {
 			continue
 		}

@@ -52,7 +52,7 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	}
 	aboutStalls := f.Stalls != nil || f.Metric() == metrics.IOStall
 	if aboutStalls && isFault(f) {
-		d.fix += labeled("; I/O stalled at ", stallTimes(run))
+		d.fix += withPrefix("; I/O stalled at ", stallTimes(run))
 	}
 	if caveat := fastAcksCaveat(run, f); caveat != "" {
 		d.impact = withPeriod(d.impact) + " " + caveat
@@ -82,23 +82,23 @@ func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 	return "The publish ack row does not show this: it covers only " + formatWholeSeconds(seconds) + " of the run."
 }
 
-// withValue returns the title, with the value and the threshold if the finding has them.
-func (d description) withValue() string {
+// titleWithValue returns the title, with the value and the threshold if the finding has them.
+func (d description) titleWithValue() string {
 	if d.Threshold == nil || d.Value == nil {
 		return d.title
 	}
 	return fmt.Sprintf("%s: %s (threshold %s)", d.title, describeObserved(d.Finding), formatThreshold(*d.Threshold))
 }
 
-// because returns the cause with at most limit items of evidence, or "" if there is none.
-func (d description) because(limit int) string {
+// causeWithEvidence returns the cause with at most limit items of evidence, or "" if there is none.
+func (d description) causeWithEvidence(limit int) string {
 	evidence := strings.Join(d.evidence[:min(limit, len(d.evidence))], "; ")
 	return strings.Trim(d.cause+": "+evidence, ": ")
 }
 
 // summary returns what happened, and the cause with its strongest evidence.
 func (d description) summary() string {
-	what, why := d.withValue(), d.because(2)
+	what, why := d.titleWithValue(), d.causeWithEvidence(2)
 	switch {
 	case d.AboutDurability(), d.Rule == evaluate.RuleBaseline: // the reason begins with a name, which keeps its case
 		return what + ": " + d.reasons[0]
@@ -123,7 +123,7 @@ func (d description) lines() (lines page.Lines) {
 		lines.Add("Result", fmt.Sprintf("%s, measured for %.3g s", formatObserved(d.Finding), d.Readings.Elapsed()))
 	}
 	lines.Add("Reason", strings.Join(d.reasons, "; "))
-	lines.Add("Cause", d.because(len(d.evidence)))
+	lines.Add("Cause", d.causeWithEvidence(len(d.evidence)))
 	lines.Add("Log", d.Missed.Log(maxListed)...)
 	lines.Add("Impact", d.impact)
 	lines.Add("Fix", d.fix)
@@ -162,13 +162,13 @@ func isFault(f evaluate.Finding) bool {
 	return f.Outcome == evaluate.Failed || f.Outcome == evaluate.Warned
 }
 
-// rowOf is the same for the findings about one metric and subject, or of one other rule.
-func rowOf(f evaluate.Finding) [2]string {
+// rowKey is the same for the findings about one metric and subject, or of one other rule.
+func rowKey(f evaluate.Finding) [2]string {
 	return [2]string{cmp.Or(string(f.Metric()), f.ID()), f.Subject}
 }
 
-// statisticOf is like rowOf, but tells the statistics of a metric apart.
-func statisticOf(f evaluate.Finding) [2]string { return [2]string{f.ID(), f.Subject} }
+// statisticKey is like rowKey, but tells the statistics of a metric apart.
+func statisticKey(f evaluate.Finding) [2]string { return [2]string{f.ID(), f.Subject} }
 
 // firstOfEach keeps the first of the findings with the same key.
 func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) [2]string) (first []evaluate.Finding) {

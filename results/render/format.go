@@ -68,8 +68,8 @@ func formatMetric(m metrics.Metric, x float64, unit units.Unit) string {
 	return formatValue(x, unit)
 }
 
-// formatBound is formatMetric for the bound of a threshold, without trailing zeros.
-func formatBound(m metrics.Metric, x float64, unit units.Unit) string {
+// formatThresholdValue is formatMetric for the bound of a threshold, without trailing zeros.
+func formatThresholdValue(m metrics.Metric, x float64, unit units.Unit) string {
 	switch {
 	case unit != units.Seconds:
 		return units.FormatValue(x, unit)
@@ -186,8 +186,8 @@ func formatFactor(x float64) string {
 	return ">1e6×"
 }
 
-// formatRatio formats a ratio as a percentage, or as a factor if it is large.
-func formatRatio(ratio *float64) string {
+// formatChange formats a ratio as a percentage, or as a factor if it is large.
+func formatChange(ratio *float64) string {
 	switch {
 	case ratio == nil:
 		return missing
@@ -204,8 +204,8 @@ func formatOptionalMillis(seconds *float64) string {
 	return formatMillis(*seconds)
 }
 
-// labeled returns text after a label, or "" if text is empty.
-func labeled(label, text string) string {
+// withPrefix returns text after a label, or "" if text is empty.
+func withPrefix(label, text string) string {
 	if text == "" {
 		return ""
 	}

@@ -47,9 +47,9 @@ func (r Check) describeBaseline() string {
 	if b.Status == results.Pass { // Cause explains any other outcome
 		text += ": no regression of more than " + formatAllowed(b.Threshold) + " was detected"
 	}
-	text += "." + labeled(" ", c.describeBlindness())
+	text += "." + withPrefix(" ", c.describeBlindness())
 	if b.Status == results.Pass { // Fix has the advice for any other outcome
-		text += labeled(" ", c.noiseAdvice())
+		text += withPrefix(" ", c.noiseAdvice())
 	}
 	return text
 }
@@ -102,7 +102,7 @@ func (c Comparison) describeFailures() string {
 func failureReason(c *compare.Candidate) string {
 	for _, f := range c.Findings {
 		if f.Incident != nil && (f.Incident.Kind == results.Stalled || f.Incident.Kind == results.VolumeError) {
-			return describe(runOf(c, f), f).withValue()
+			return describe(runOfFinding(c, f), f).titleWithValue()
 		}
 	}
 	return candidateProblem(c)
@@ -114,9 +114,9 @@ func blindReason(x results.Change) string {
 	case x.Outcome == results.CPUBound, x.Outcome == results.Contended, x.Detectable == nil:
 		return string(x.Outcome)
 	case x.Unit == units.Seconds:
-		return "noise hides up to " + formatRatio(new(1+*x.Detectable))
+		return "noise hides up to " + formatChange(new(1+*x.Detectable))
 	}
-	return "noise hides up to " + formatRatio(new(1-*x.Detectable))
+	return "noise hides up to " + formatChange(new(1-*x.Detectable))
 }
 
 // scopeLines returns what a comparison compared, and the thresholds that a ranking could not decide.

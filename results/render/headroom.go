@@ -26,7 +26,7 @@ func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
 	}
-	lead := formatRatioOf(*h) + " headroom (an estimate for the volume alone)"
+	lead := formatHeadroomRatio(*h) + " headroom (an estimate for the volume alone)"
 	if h.Subject != "" {
 		lead += " in " + h.Subject
 	}
@@ -71,25 +71,25 @@ func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	}
 	if d.Fraction < 1 {
 		text += fmt.Sprintf(" (%.2g%% of the workload ran and was scaled up, limited by %s)",
-			100*d.Fraction, limitNames[d.LimitedBy])
+			100*d.Fraction, machineLimitNames[d.LimitedBy])
 	}
 	return text
 }
 
-// limitNames has the display name of each resource that can limit the share of a workload that runs.
-var limitNames = map[measure.Resource]string{
+// machineLimitNames has the display name of each resource that can limit the share of a workload that runs.
+var machineLimitNames = map[measure.Resource]string{
 	measure.ResourceCPUs: "this machine's CPUs", measure.ResourceMemory: "this machine's memory",
 	measure.ResourceSpace: "free space", measure.ResourceSetupTime: "the setup time",
 }
 
-// limitFixes has what lets more of a workload run, for each of limitNames.
-var limitFixes = map[measure.Resource]string{
+// machineLimitFixes has what lets more of a workload run, for each of machineLimitNames.
+var machineLimitFixes = map[measure.Resource]string{
 	measure.ResourceCPUs: "use a machine with more CPUs", measure.ResourceMemory: "use a machine with more memory",
 	measure.ResourceSpace: "use a volume with more free space", measure.ResourceSetupTime: "check fewer consumers",
 }
 
-// formatRatioOf formats the headroom as a factor, which is an upper bound if operations timed out.
-func formatRatioOf(h evaluate.Headroom) string {
+// formatHeadroomRatio formats the headroom as a factor, which is an upper bound if operations timed out.
+func formatHeadroomRatio(h evaluate.Headroom) string {
 	if h.IsTime() && h.AtLeast {
 		return "<" + strings.TrimPrefix(formatFactor(h.Ratio), "<")
 	}
@@ -101,7 +101,7 @@ func formatRequired(h evaluate.Headroom) string {
 	if h.Resource == metrics.PublishRate {
 		return formatRate(h.Required)
 	}
-	return formatBound(h.Resource, h.Required, h.Unit)
+	return formatThresholdValue(h.Resource, h.Required, h.Unit)
 }
 
 func formatMeasured(h evaluate.Headroom) string {
@@ -125,7 +125,7 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		KeepTogether: true,
 	}
 	for _, h := range v.Resources {
-		required, ratio, limit := formatRequired(h), formatRatioOf(h), missing
+		required, ratio, limit := formatRequired(h), formatHeadroomRatio(h), missing
 		if h.IsTime() || h.Unit == units.Ratio {
 			required = "< " + required
 		}

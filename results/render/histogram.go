@@ -24,7 +24,7 @@ func (r Bench) histograms(t capacity.Table) string {
 	var all []histogram
 	for _, row := range t.Rows {
 		var settings []string
-		for _, cell := range axisCells(columnsOf(t), row) {
+		for _, cell := range axisCells(columnAxes(t), row) {
 			settings = append(settings, fmt.Sprintf("%5s", cell))
 		}
 		all = append(all, histogram{strings.Join(settings, " "), r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged()})

@@ -139,7 +139,7 @@ func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 			cases = append(cases,
 				junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o))
 			for _, f := range candidate.Findings {
-				cases = append(cases, Check{Run: runOf(candidate, f)}.junitCase(class, f, o))
+				cases = append(cases, Check{Run: runOfFinding(candidate, f)}.junitCase(class, f, o))
 			}
 		}
 		add(suiteName(group[0]), cases...)

@@ -24,7 +24,7 @@ type operation struct {
 
 // operations returns a row for each operation and stream group that was measured or has a threshold.
 func (r Check) operations() (all []operation) {
-	rows := r.rows()
+	rows := r.rowFindings()
 	for _, d := range metrics.Definitions() {
 		if !d.Metric.Is(metrics.Operation) {
 			continue
@@ -55,7 +55,7 @@ func (r Check) operationTitle(m metrics.Metric, subject string) string {
 		return withDetail(m.Title(), subject) + "*"
 	case m == metrics.LastChecksum:
 		subject = "encrypted"
-	case step.Load != nil && subject == "" && r.reduced(step):
+	case step.Load != nil && subject == "" && r.ranReducedLoad(step):
 		subject = "reduced load"
 	case step.Load != nil && len(step.Load.Streams) == 1:
 		subject = cmp.Or(subject, fmt.Sprint("R", step.Load.Streams[0].Replicas))
@@ -63,8 +63,8 @@ func (r Check) operationTitle(m metrics.Metric, subject string) string {
 	return withDetail(m.Title(), subject)
 }
 
-// reduced reports whether the test cluster of a step ran less than the workload.
-func (r Check) reduced(step results.Step) bool {
+// ranReducedLoad reports whether the test cluster of a step ran less than the workload.
+func (r Check) ranReducedLoad(step results.Step) bool {
 	w := r.Run.Workload
 	return step.Load.Rate() < w.Rate() || step.Load.ConsumerCount() < w.ConsumerCount()
 }

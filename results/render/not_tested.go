@@ -16,9 +16,9 @@ import (
 func (r Check) notTested() string {
 	run := r.Run
 	if run.Cluster != nil {
-		return strings.Join(append(clusterNotTested(run), quietGroups(run)...), ", ") + "."
+		return strings.Join(append(clusterNotTested(run), quietGroupsNotTested(run)...), ", ") + "."
 	}
-	items := quietGroups(run)
+	items := quietGroupsNotTested(run)
 	if !r.ranWorkload() {
 		items = append(items, "the workload")
 	}
@@ -29,7 +29,7 @@ func (r Check) notTested() string {
 		}
 		items = append(items, item)
 	}
-	if r.ranWorkload() && !hasOldReaders(run.Workload) {
+	if r.ranWorkload() && !hasColdReaders(run.Workload) {
 		items = append(items, "lagging or replaying consumers")
 	}
 	lacksGets := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && g.GetRate == 0 }
@@ -77,16 +77,16 @@ func unknownSizes(w workload.Workload) (names []string) {
 	return names
 }
 
-// hasOldReaders reports whether any consumer of w reads cold blocks.
-func hasOldReaders(w workload.Workload) bool {
+// hasColdReaders reports whether any consumer of w reads cold blocks.
+func hasColdReaders(w workload.Workload) bool {
 	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
 		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdRate(c) > 0 })
 	})
 }
 
-// quietGroups names the operations that were measured for some stream groups, but not for one whose rate is
+// quietGroupsNotTested names the operations that were measured for some stream groups, but not for one whose rate is
 // too low for a message to be due.
-func quietGroups(run *results.Run) (items []string) {
+func quietGroupsNotTested(run *results.Run) (items []string) {
 	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.PublishAck} {
 		readings := run.Rounds.Readings(m)
 		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
@@ -99,8 +99,8 @@ func quietGroups(run *results.Run) (items []string) {
 	return items
 }
 
-// caveats explains what the check of a volume cannot show, whatever its verdict.
-func caveats(run *results.Run) []string {
+// volumeCaveats explains what the check of a volume cannot show, whatever its verdict.
+func volumeCaveats(run *results.Run) []string {
 	if run.Cluster != nil {
 		return nil // the summary lists them all
 	}

@@ -53,8 +53,8 @@ func TestQuietGroupIsNotTested(t *testing.T) {
 	run := groupsRun(t)
 	run.Workload.Streams = append(run.Workload.Streams,
 		workload.StreamGroup{Name: "tiny", Count: 1, Rate: 0.01}, workload.StreamGroup{Name: "idle", Count: 1})
-	if got, want := quietGroups(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
-		t.Errorf("quietGroups = %q, want %q", got, want)
+	if got, want := quietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
+		t.Errorf("quietGroupsNotTested = %q, want %q", got, want)
 	}
 	checkContains(t, NewCheck(run).notTested(), "block write of tiny")
 }

@@ -47,7 +47,7 @@ func (r Check) percentileChart() *chart {
 	c.note = "Each curve ends at its maximum. A triangle is a threshold: the curve of its color must pass below it."
 	// The samples of the stall probe are weighted by their duration, so its percentiles are not those of operations.
 	problems := slices.DeleteFunc(r.Verdict.Problems(), func(f evaluate.Finding) bool {
-		return !boundsLatency(f) || f.Metric() == metrics.IOStall
+		return !isLatencyThreshold(f) || f.Metric() == metrics.IOStall
 	})
 	for _, m := range r.Run.Rounds.Metrics() {
 		i := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return f.Metric() == m })
@@ -93,8 +93,8 @@ func percentileOf(stat profiles.Stat, d *measure.Distribution) (x float64, ok bo
 	return 0, false
 }
 
-// boundsLatency reports whether f is a threshold on a measured latency distribution.
-func boundsLatency(f evaluate.Finding) bool {
+// isLatencyThreshold reports whether f is a threshold on a measured latency distribution.
+func isLatencyThreshold(f evaluate.Finding) bool {
 	return f.Metric().Is(metrics.Histogram) && f.Threshold.BaseUnit() == units.Seconds && f.Value != nil
 }
 

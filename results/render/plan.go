@@ -96,7 +96,7 @@ func (r Plan) describeCapacity() string {
 	var text string
 	switch {
 	case c.Blocker != nil:
-		return "No load is recommended: " + withPeriod(uncapitalize(describe(r.Run, *c.Blocker).withValue()))
+		return "No load is recommended: " + withPeriod(uncapitalize(describe(r.Run, *c.Blocker).titleWithValue()))
 	case c.Contradiction != nil:
 		return fmt.Sprintf("No load is recommended, because the trials contradict each other: %s did worse than %s. "+
 			"Rerun while nothing else uses the machine or the volume.",
@@ -122,7 +122,7 @@ func (r Plan) describeCapacity() string {
 	case c.Limit != nil:
 		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
 	}
-	if purchase := r.purchase(); purchase != "" {
+	if purchase := r.upgradeAdvice(); purchase != "" {
 		text += " For more, get " + purchase + "."
 	}
 	return text
@@ -130,15 +130,15 @@ func (r Plan) describeCapacity() string {
 
 // describeMachineLimit states how the machine ended the search: in a trial, or by ruling out the next one.
 func (r Plan) describeMachineLimit() string {
-	resource := limitNames[r.Capacity.MachineLimit]
+	resource := machineLimitNames[r.Capacity.MachineLimit]
 	if _, end := capacity.Bracket(r.Capacity.Trials, results.Inconclusive); end != nil {
 		return fmt.Sprintf("The trial at %s was limited by %s.", formatRate(end.Rate), resource)
 	}
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
 
-// purchase returns what would raise the recommended load, or "" if the trials do not show that.
-func (r Plan) purchase() string {
+// upgradeAdvice returns what would raise the recommended load, or "" if the trials do not show that.
+func (r Plan) upgradeAdvice() string {
 	const cpus = "faster or more CPUs"
 	const memoryOrThroughput = "more server memory, or a volume with more throughput"
 	c := r.Capacity
@@ -204,19 +204,19 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 // problemsPart lists every threshold and rule that the workload did not pass.
 func (r Plan) problemsPart(atWorkload string) page.Part {
 	p := page.Part{Title: "Warnings and failures" + atWorkload}
-	for _, f := range firstOfEach(r.Verdict.Problems(), statisticOf) {
+	for _, f := range firstOfEach(r.Verdict.Problems(), statisticKey) {
 		label := outcomeLabel(f.Outcome)
 		if f.Reason == evaluate.CPUContention {
 			label += " due to CPU contention"
 		}
-		p.Lines.Add("", describe(r.Run, f).withValue()+": "+label)
+		p.Lines.Add("", describe(r.Run, f).titleWithValue()+": "+label)
 	}
 	return p
 }
 
-// scarcest returns the threshold that the trials came closest to, among those on the given metrics. It returns nil
+// closestThreshold returns the threshold that the trials came closest to, among those on the given metrics. It returns nil
 // if they measured none.
-func scarcest(trials []capacity.Trial, candidates ...metrics.Metric) (closest *profiles.Threshold) {
+func closestThreshold(trials []capacity.Trial, candidates ...metrics.Metric) (closest *profiles.Threshold) {
 	least := math.Inf(1)
 	for _, t := range trials {
 		for _, f := range t.Findings {
@@ -230,7 +230,7 @@ func scarcest(trials []capacity.Trial, candidates ...metrics.Metric) (closest *p
 
 // scarcestShare returns the share of the volume that the trials came closest to using up.
 func scarcestShare(trials []capacity.Trial) metrics.Metric {
-	if t := scarcest(trials, metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare); t != nil {
+	if t := closestThreshold(trials, metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare); t != nil {
 		return t.Metric
 	}
 	return metrics.IOPSShare

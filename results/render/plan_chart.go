@@ -46,11 +46,11 @@ func (r Plan) trialCharts() (charts []*chart) {
 			}
 			plotted[f.ID()] = true
 			c.status = f.Outcome.Status().String()
-			c.finding = "At " + formatRate(trial.Rate) + ", " + describe(trial.Run, f).withValue()
+			c.finding = "At " + formatRate(trial.Rate) + ", " + describe(trial.Run, f).titleWithValue()
 			charts = append(charts, c)
 		}
 	}
-	if closest := scarcest(trials, loadMetrics...); closest != nil && charts == nil {
+	if closest := closestThreshold(trials, loadMetrics...); closest != nil && charts == nil {
 		c := r.thresholdChart(*closest)
 		c.note = "The trials came closest to this threshold. " + c.note
 		charts = append(charts, c)

@@ -33,11 +33,11 @@ func resultTable(header string, rows []resultRow) page.Part {
 
 // thresholdRows returns the thresholds that have no row in the latency table, and the free space.
 func (r Check) thresholdRows() (rows []resultRow) {
-	for _, f := range r.rows() {
+	for _, f := range r.rowFindings() {
 		if f.Metric().Is(metrics.Operation) {
 			continue
 		}
-		row := resultRow{f.Outcome, withDetail(thresholdTitle(f), r.basis(f)), formatObserved(f), r.bounds(f)}
+		row := resultRow{f.Outcome, withDetail(thresholdTitle(f), r.titleDetail(f)), formatObserved(f), r.formatThresholds(f)}
 		stalls := r.findingOf(evaluate.RuleStalls)
 		if f.Metric() == metrics.IOStall && stalls != nil {
 			row.outcome = slices.MinFunc([]evaluate.Finding{f, *stalls}, evaluate.BySeverity).Outcome
@@ -79,8 +79,8 @@ func (r Check) rulesPart() page.Part {
 
 // ruleRows returns a row for each problem that the other tables do not mark, and one for the baseline.
 func (r Check) ruleRows() (rows []resultRow) {
-	hasStallRow := slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
-	for _, f := range firstOfEach(r.Verdict.Problems(), rowOf) {
+	hasStallRow := slices.ContainsFunc(r.rowFindings(), func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
+	for _, f := range firstOfEach(r.Verdict.Problems(), rowKey) {
 		inStallRow := f.Rule == evaluate.RuleStalls && hasStallRow
 		if f.Threshold == nil && f.Rule != evaluate.RuleSpace && !inStallRow {
 			rows = append(rows, r.ruleRow(f))
@@ -89,7 +89,7 @@ func (r Check) ruleRows() (rows []resultRow) {
 	if b := r.Run.Baseline; b != nil && b.Status == results.Pass {
 		rows = append(rows, r.baselineRow(evaluate.Passed))
 	}
-	if len(r.rows()) == 0 && r.Verdict.Status == results.Inconclusive && !r.Verdict.Has(evaluate.RulePlatform) {
+	if len(r.rowFindings()) == 0 && r.Verdict.Status == results.Inconclusive && !r.Verdict.Has(evaluate.RulePlatform) {
 		rows = append(rows, resultRow{evaluate.Inconclusive, "thresholds evaluated", "0", "> 0"})
 	}
 	return rows
@@ -142,12 +142,12 @@ func (r Check) baselineRow(outcome evaluate.Outcome) resultRow {
 	return row
 }
 
-// bounds returns the strictest threshold on the statistic of f, and the one that fails the run if that is another.
-func (r Check) bounds(f evaluate.Finding) string {
+// formatThresholds returns the strictest threshold on the statistic of f, and the one that fails the run if that is another.
+func (r Check) formatThresholds(f evaluate.Finding) string {
 	var warn, fail *profiles.Threshold
 	for _, other := range r.Verdict.Findings {
 		switch t := other.Threshold; {
-		case statisticOf(other) != statisticOf(f):
+		case statisticKey(other) != statisticKey(f):
 		case t.Level == profiles.LevelWarn:
 			warn = t
 		default:
@@ -157,7 +157,7 @@ func (r Check) bounds(f evaluate.Finding) string {
 	if warn == nil || fail == nil || !fail.Passes(warn.Value) {
 		return formatThreshold(*cmp.Or(fail, warn))
 	}
-	return withDetail(formatThreshold(*warn), "fails at "+formatBound(fail.Metric, fail.Value, fail.BaseUnit()))
+	return withDetail(formatThreshold(*warn), "fails at "+formatThresholdValue(fail.Metric, fail.Value, fail.BaseUnit()))
 }
 
 // thresholdCounts counts the marked rows and the thresholds that were left out by outcome, and gives
@@ -190,8 +190,10 @@ var symbols = map[string]string{
 	"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-",
 }
 
-// rows returns the deciding finding of each row of the tables. Thresholds of steps that did not run have no row.
-func (r Check) rows() []evaluate.Finding { return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut) }
+// rowFindings returns the deciding finding of each row of the tables. Thresholds of steps that did not run have no row.
+func (r Check) rowFindings() []evaluate.Finding {
+	return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut)
+}
 
 // leftOut reports whether the step of a threshold was skipped, by the user or because the run had already failed.
 func (r Check) leftOut(f evaluate.Finding) bool {
@@ -215,7 +217,7 @@ func (r Check) thresholdsPart() page.Part {
 				formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
 		}
 		warmup := describeWarmup(reads.Warmup())
-		if slices.ContainsFunc(r.rows(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {
+		if slices.ContainsFunc(r.rowFindings(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {
 			warmup = "The wait during a warm-up is unknown, because requests queue even with a warm cache."
 		}
 		footnotes = append(footnotes, warmup)
@@ -232,8 +234,8 @@ func (r Check) thresholdsPart() page.Part {
 	return p
 }
 
-// basis returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
-func (r Check) basis(f evaluate.Finding) string {
+// titleDetail returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
+func (r Check) titleDetail(f evaluate.Finding) string {
 	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
 	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
 		return "no random reads"

@@ -51,14 +51,14 @@ func (d *description) describeRule(run *results.Run) {
 		reason, d.impact, d.fix = describeFileStoreLimit(run.Workload, units.Size(*d.Value))
 	case evaluate.RuleFullLoad:
 		limit := evaluate.MostReducedStep(run).LimitedBy
-		d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100**d.Value, limitNames[limit])
+		d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100**d.Value, machineLimitNames[limit])
 		reason = reducedLoadReasons[d.Reason]
 		d.impact = "the volume may not keep up with the whole workload"
-		d.fix = limitFixes[limit]
+		d.fix = machineLimitFixes[limit]
 	case evaluate.RuleBaseline:
-		d.title, d.impact = "The comparison with the baseline is inconclusive", "the "+target(run)+" may have regressed"
+		d.title, d.impact = "The comparison with the baseline is inconclusive", "the "+targetName(run)+" may have regressed"
 		if d.Outcome == evaluate.Failed {
-			d.title, d.impact = "The "+target(run)+" is slower than the baseline", "it has less capacity than before"
+			d.title, d.impact = "The "+targetName(run)+" is slower than the baseline", "it has less capacity than before"
 		}
 		reason, d.fix = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
 	case evaluate.RuleRecommended:
@@ -106,7 +106,7 @@ func (d *description) describeSlowdown(run *results.Run) {
 	d.reasons = []string{fmt.Sprintf("the median latency of %s rose from %s to %s at %s, %s into the run, "+
 		"and did not recover",
 		s.Metric.Title(), formatValue(s.Before, units.Seconds), formatValue(s.After, units.Seconds),
-		clock(run, s.At), formatWholeSeconds(s.At))}
+		clockTime(run, s.At), formatWholeSeconds(s.At))}
 	if t := s.Traffic; t != nil {
 		d.reasons = append(d.reasons, fmt.Sprintf("by then the device had transferred %s in %s operations: "+
 			"the size of the burst credit, if that is what ran out",
@@ -114,7 +114,7 @@ func (d *description) describeSlowdown(run *results.Run) {
 	}
 	var failed []string
 	for _, f := range s.Failures {
-		failed = append(failed, description{Finding: f, title: thresholdTitle(f)}.withValue())
+		failed = append(failed, description{Finding: f, title: thresholdTitle(f)}.titleWithValue())
 	}
 	if failed != nil {
 		d.reasons = append(d.reasons, "thresholds failed after the slowdown: "+strings.Join(failed, "; "))

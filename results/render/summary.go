@@ -141,7 +141,7 @@ func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
 // thresholdsJSON has an element for each statistic and subject that has a threshold.
 func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
 	all := []thresholdJSON{}
-	for _, same := range results.GroupBy(v.Findings, statisticOf) {
+	for _, same := range results.GroupBy(v.Findings, statisticKey) {
 		f := slices.MinFunc(same, evaluate.BySeverity)
 		if f.Threshold == nil || f.Outcome == evaluate.Skipped {
 			continue

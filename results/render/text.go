@@ -80,7 +80,7 @@ func (r Check) verdictLines(paint painter) []string {
 	}
 	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))
 	sentences := []string{
-		labeled("Expect ", r.describePromise()), headroom, r.thresholdCounts(), labeled("Undecided: ", r.describeUndecided()),
+		withPrefix("Expect ", r.describePromise()), headroom, r.thresholdCounts(), withPrefix("Undecided: ", r.describeUndecided()),
 		r.describeBaseline(),
 	}
 	for _, sentence := range sentences {

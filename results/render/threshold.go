@@ -54,7 +54,7 @@ func missedByLoss(f evaluate.Finding) bool {
 
 // formatThreshold formats the bound of a threshold, such as "< 4 s".
 func formatThreshold(t profiles.Threshold) string {
-	return fmt.Sprintf("%s %s", t.Op, formatBound(t.Metric, t.Value, t.BaseUnit()))
+	return fmt.Sprintf("%s %s", t.Op, formatThresholdValue(t.Metric, t.Value, t.BaseUnit()))
 }
 
 // thresholdReasons says why a threshold has its outcome.
@@ -110,7 +110,7 @@ func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
 		reasons = append(reasons, lost+", which counts against the threshold")
 	}
 	if missed && t.Stat.Name == profiles.StatMax {
-		reasons = append(reasons, describeStalls(f.Readings)...)
+		reasons = append(reasons, stallReasons(f.Readings)...)
 	}
 	if f.Reason == evaluate.CPUContention && run.Cluster == nil {
 		reasons = append(reasons, "the cause may be CPU contention on the host, not the volume")
@@ -125,8 +125,8 @@ func describeCache(readings measure.Readings) string {
 		fmt.Sprintf("%s of %s pages were still cached", units.Comma(c.Resident), units.Comma(c.Pages)))
 }
 
-// describeStalls returns the longest stalls and their share of the time, or nil if there are none.
-func describeStalls(readings measure.Readings) []string {
+// stallReasons returns the longest stalls and their share of the time, or nil if there are none.
+func stallReasons(readings measure.Readings) []string {
 	var longest []string
 	stalled := 0.0
 	for _, s := range readings.Stalls() {

@@ -80,7 +80,7 @@ func (a *timeAxis) stepsChart() *chart {
 	var names []string
 	for _, r := range a.stepRounds() {
 		round := measure.Rounds{r}
-		i := slices.IndexFunc(round.Metrics(), timesOperations)
+		i := slices.IndexFunc(round.Metrics(), measuresSingleOperations)
 		if i < 0 {
 			continue
 		}
@@ -100,8 +100,8 @@ func (a *timeAxis) stepsChart() *chart {
 	return c
 }
 
-// timesOperations reports whether m times single operations, rather than a whole event such as the start of a cluster.
-func timesOperations(m metrics.Metric) bool {
+// measuresSingleOperations reports whether m times single operations, rather than a whole event such as the start of a cluster.
+func measuresSingleOperations(m metrics.Metric) bool {
 	return m == metrics.Election || m.Is(metrics.Histogram) && !m.Is(metrics.Elapsed)
 }
 

@@ -26,8 +26,8 @@ var timelineColumns = []struct {
 	{"block write max", metrics.BlockWrite, 1},
 }
 
-// clock returns the time of day at some seconds into a run.
-func clock(run *results.Run, seconds float64) string {
+// clockTime returns the time of day at some seconds into a run.
+func clockTime(run *results.Run, seconds float64) string {
 	return page.Clock(run.Started.Add(units.FromSeconds(seconds)).UTC())
 }
 
@@ -53,13 +53,13 @@ func (r Check) timelinePart() page.Part {
 		p.Rows = append(p.Rows, append(row, stalled))
 	}
 	for _, interval := range evaluate.Timeline(r.Run, maxTableIntervals) {
-		addRow(clock(r.Run, interval.At), interval.Rounds)
+		addRow(clockTime(r.Run, interval.At), interval.Rounds)
 	}
 	addRow("overall", r.Run.Rounds)
 
 	for _, f := range r.Verdict.Findings {
 		if s := f.Slowdown; s != nil {
-			p.Text = "Degraded from " + clock(r.Run, s.At) + "."
+			p.Text = "Degraded from " + clockTime(r.Run, s.At) + "."
 		}
 	}
 	return p

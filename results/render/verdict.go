@@ -18,7 +18,7 @@ func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
 
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
 func (r Check) describeVerdict() string {
-	v, subject := r.Verdict, target(r.Run)
+	v, subject := r.Verdict, targetName(r.Run)
 	onlyFailure := func(is func(evaluate.Finding) bool) bool {
 		other := func(f evaluate.Finding) bool { return !is(f) }
 		return v.Status == results.Fail && !slices.ContainsFunc(v.With(evaluate.Failed), other)
@@ -56,7 +56,7 @@ func (r Check) describeVerdict() string {
 
 // describeWarning returns the headline of a WARN, which says what clients would notice.
 func (r Check) describeWarning() string {
-	subject := "This " + target(r.Run)
+	subject := "This " + targetName(r.Run)
 	var pauses, slowOperations, coldStarts, custom []evaluate.Finding
 	for _, f := range r.Verdict.With(evaluate.Warned) {
 		switch {
@@ -157,8 +157,8 @@ func undecidedThresholds(v evaluate.Verdict) string {
 	return strings.Join(unique(ids), ", ")
 }
 
-// target returns what a run checked: "volume" or "cluster".
-func target(run *results.Run) string {
+// targetName returns what a run checked: "volume" or "cluster".
+func targetName(run *results.Run) string {
 	if run.Cluster != nil {
 		return "cluster"
 	}
