@@ -24,8 +24,13 @@ func (s *chartSet) add(charts ...*chart) page.Figure {
 	for _, c := range charts {
 		if len(c.Series) > 0 {
 			figures = append(figures, htmlChart{
-				ID: len(s.charts), Title: c.title, Finding: c.finding, Evidence: c.evidence, Status: c.status, Note: c.note,
-				Table: c.table(),
+				ID:       len(s.charts),
+				Title:    c.title,
+				Finding:  c.finding,
+				Evidence: c.evidence,
+				Status:   c.status,
+				Note:     c.note,
+				Table:    c.table(),
 			})
 			s.charts = append(s.charts, c)
 		}
@@ -36,7 +41,8 @@ func (s *chartSet) add(charts ...*chart) page.Figure {
 	return page.Figure{Template: "charts", Data: figures}
 }
 
-// addWithLead is add for charts of which the first one with data goes right below the verdict.
+// addWithLead is like add, but returns the first chart with data as a figure of its own. That lead figure is
+// shown right below the verdict.
 func (s *chartSet) addWithLead(charts []*chart) (lead, others page.Figure) {
 	for i, c := range charts {
 		if len(c.Series) > 0 {

@@ -21,32 +21,51 @@ const missing = "-"
 // formatMillis formats a latency given in seconds as milliseconds without a unit.
 func formatMillis(seconds float64) string { return formatTime(seconds * 1e3) }
 
-// formatTime formats a time without its unit: three significant digits from 1 up, and two below.
+// formatTime formats a time without its unit. The larger the time, the fewer its decimals:
+// 0.012, 0.12, 1.23, 12.3, 123.
 func formatTime(x float64) string {
 	if x == 0 {
 		return "0"
 	}
+	// Each limit is the smallest value that rounds up to a power of ten.
 	decimals := 3
-	for _, from := range []float64{0.0995, 9.995, 99.95} {
-		if x >= from {
-			decimals--
-		}
+	switch {
+	case x >= 99.95:
+		decimals = 0
+	case x >= 9.995:
+		decimals = 1
+	case x >= 0.0995:
+		decimals = 2
 	}
 	return strconv.FormatFloat(x, 'f', decimals, 64)
 }
 
 // percentileCells returns p50, p99, p99.9 and max in milliseconds, and the sample count.
 func percentileCells(p measure.Percentiles) []string {
-	cell := func(seconds *float64, q float64) string {
+	text := formatPercentiles(p)
+	return []string{text.p50, text.p99, text.p999, text.max, units.Comma(p.Count)}
+}
+
+// formattedPercentiles are latencies in milliseconds, without the unit.
+type formattedPercentiles struct{ p50, p99, p999, max string }
+
+// formatPercentiles formats p for a table. A percentile that is only a lower bound begins with ">".
+func formatPercentiles(p measure.Percentiles) formattedPercentiles {
+	format := func(seconds *float64, quantile float64) string {
 		switch {
 		case seconds == nil:
 			return missing
-		case p.LowerBound(q):
+		case p.LowerBound(quantile):
 			return ">" + formatMillis(*seconds)
 		}
 		return formatMillis(*seconds)
 	}
-	return []string{cell(p.P50, .5), cell(p.P99, .99), cell(p.P999, .999), cell(p.Max, 1), units.Comma(p.Count)}
+	return formattedPercentiles{
+		p50:  format(p.P50, .5),
+		p99:  format(p.P99, .99),
+		p999: format(p.P999, .999),
+		max:  format(p.Max, 1),
+	}
 }
 
 // formatValue formats x with its unit, which is ms for a time. NaN and infinity are shown as missing.
@@ -60,7 +79,8 @@ func formatValue(x float64, unit units.Unit) string {
 	return units.FormatFixed(x, unit)
 }
 
-// formatMetric is formatValue for a value of m, which has the same unit in every report.
+// formatMetric formats a value of m with its unit. Unlike formatValue, it shows the elapsed time of an event,
+// such as a start-up, in seconds.
 func formatMetric(m metrics.Metric, x float64, unit units.Unit) string {
 	if unit == units.Seconds && m.Is(metrics.Elapsed) && measure.Finite(x) != nil {
 		return formatTime(x) + " s"
@@ -68,7 +88,8 @@ func formatMetric(m metrics.Metric, x float64, unit units.Unit) string {
 	return formatValue(x, unit)
 }
 
-// formatThresholdValue is formatMetric for the bound of a threshold, without trailing zeros.
+// formatThresholdValue formats the value of a threshold on m, in the unit of formatMetric but without
+// trailing zeros.
 func formatThresholdValue(m metrics.Metric, x float64, unit units.Unit) string {
 	switch {
 	case unit != units.Seconds:
@@ -89,36 +110,45 @@ func formatOptional(x *float64, unit units.Unit) string {
 
 func formatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
-// formatLongTime formats a duration in seconds, and repeats a long one in minutes or hours.
+// Units of time, in seconds.
+const (
+	secondsPerMinute = 60
+	secondsPerHour   = 60 * secondsPerMinute
+	secondsPerDay    = 24 * secondsPerHour
+)
+
+// formatLongTime formats a duration in seconds, and adds the minutes or hours of a long one:
+// "840 s (14 min)".
 func formatLongTime(seconds float64) string {
 	text := formatCount(seconds) + " s"
 	switch {
-	case seconds >= 2*3600:
-		return withDetail(text, formatCount(units.RoundSignificant(seconds/3600, 2))+" h")
-	case seconds >= 120:
-		return withDetail(text, fmt.Sprintf("%.0f min", seconds/60))
+	case seconds >= 2*secondsPerHour:
+		hours := units.RoundSignificant(seconds/secondsPerHour, 2)
+		return withDetail(text, formatCount(hours)+" h")
+	case seconds >= 2*secondsPerMinute:
+		return withDetail(text, fmt.Sprintf("%.0f min", seconds/secondsPerMinute))
 	}
 	return text
 }
 
-// formatEstimate formats a calculated time with two significant digits, such as "40 s", "33 min" or "2.5 days".
+// formatEstimate formats a calculated time with two significant digits, such as "40 s", "33 min" or "2.5
+// days".
 func formatEstimate(seconds float64) string {
-	const minute, hour, day = 60, 3600, 86400
 	inUnit := func(value float64, unit string) string {
 		return formatCount(units.RoundSignificant(value, 2)) + " " + unit
 	}
 	switch {
-	case seconds >= 2*day:
-		return inUnit(seconds/day, "days")
-	case seconds >= 100*minute:
-		return inUnit(seconds/hour, "h")
-	case seconds >= 2*minute:
-		return inUnit(seconds/minute, "min")
+	case seconds >= 2*secondsPerDay:
+		return inUnit(seconds/secondsPerDay, "days")
+	case seconds >= 100*secondsPerMinute:
+		return inUnit(seconds/secondsPerHour, "h")
+	case seconds >= 2*secondsPerMinute:
+		return inUnit(seconds/secondsPerMinute, "min")
 	}
 	return inUnit(math.Ceil(seconds), "s")
 }
 
-// formatWholeSeconds formats the time that a run or a part of it took.
+// formatWholeSeconds formats a duration rounded to seconds, such as "12 s".
 func formatWholeSeconds(s float64) string { return formatCount(math.Round(s)) + " s" }
 
 func formatBytes(n int64) string { return units.FormatFixed(float64(n), units.Bytes) }
@@ -130,7 +160,7 @@ func formatRate(rate float64) string { return formatCount(rate) + " msg/s" }
 // formatSize formats the size of a message exactly, such as "1 KiB" or "2,300 B".
 func formatSize(s units.Size) string { return units.FormatParameter(s.String()) }
 
-// withDetail appends detail to text in parentheses, unless it is empty.
+// withDetail returns "text (detail)", or only text if detail is empty.
 func withDetail(text, detail string) string {
 	if detail == "" {
 		return text
@@ -149,14 +179,18 @@ func capitalize(s string) string {
 
 // uncapitalize starts s with a lower-case letter, unless it starts with an acronym.
 func uncapitalize(s string) string {
-	if len(s) < 2 || unicode.IsUpper(rune(s[1])) || strings.HasPrefix(s, "I/O") {
+	if len(s) < 2 {
+		return s
+	}
+	startsWithAcronym := unicode.IsUpper(rune(s[1])) || strings.HasPrefix(s, "I/O")
+	if startsWithAcronym {
 		return s
 	}
 	first, n := utf8.DecodeRuneInString(s)
 	return string(unicode.ToLower(first)) + s[n:]
 }
 
-// withPeriod ends s with a period, unless it is empty.
+// withPeriod ends s with a period, unless s is empty.
 func withPeriod(s string) string {
 	if s == "" {
 		return ""
@@ -186,7 +220,8 @@ func formatFactor(x float64) string {
 	return ">1e6×"
 }
 
-// formatChange formats a ratio as a percentage, or as a factor if it is large.
+// formatChange formats the ratio of a new value to its base as a change, such as "+20%". A ratio of 2 or more
+// is shown as a factor, such as "3.00×".
 func formatChange(ratio *float64) string {
 	switch {
 	case ratio == nil:
@@ -204,10 +239,19 @@ func formatOptionalMillis(seconds *float64) string {
 	return formatMillis(*seconds)
 }
 
-// withPrefix returns text after a label, or "" if text is empty.
-func withPrefix(label, text string) string {
+// withPrefix returns prefix followed by text, or "" if text is empty.
+func withPrefix(prefix, text string) string {
 	if text == "" {
 		return ""
 	}
-	return label + text
+	return prefix + text
+}
+
+// withSubject returns "subject: text", or only text if subject is empty, as it is for the only stream group
+// of a workload.
+func withSubject(subject, text string) string {
+	if subject == "" {
+		return text
+	}
+	return subject + ": " + text
 }

@@ -30,7 +30,8 @@ var (
 
 func writeAnnotations(w io.Writer, annotations []annotation) error {
 	for _, a := range annotations {
-		title, message := ghProperty.Replace(sanitize(a.title)), ghMessage.Replace(sanitize(a.message))
+		title := ghProperty.Replace(sanitize(a.title))
+		message := ghMessage.Replace(sanitize(a.message))
 		if _, err := fmt.Fprintf(w, "::%s title=%s::%s\n", a.level, title, message); err != nil {
 			return err
 		}
@@ -38,17 +39,19 @@ func writeAnnotations(w io.Writer, annotations []annotation) error {
 	return nil
 }
 
-// writeAnnotations annotates each problem, and the verdict if there is none or the run is incomplete. A
-// finding that causes a nonzero exit code is an error.
+// writeAnnotations writes an annotation for each problem: an error if the problem causes a nonzero exit code,
+// and otherwise a warning. The verdict gets an annotation too if the run has no problem or is incomplete.
 func (r Check) writeAnnotations(w io.Writer, o Options) error {
-	subject, status := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path), r.Verdict.Status
+	subject := cmp.Or(joinLabels(r.Run.Labels), r.Run.Volume.Path)
+	status := r.Verdict.Status
 	title := "storebench " + statusLabel(status)
 	var annotations []annotation
 	for _, f := range slices.DeleteFunc(r.Verdict.Problems(), r.leftOut) {
-		d, level := describe(r.Run, f), ghError
+		level := ghError
 		if f.Outcome.Status() == results.Warn && !o.WarningsFail {
 			level = ghWarning
 		}
+		d := describe(r.Run, f)
 		message := subject + ": " + d.title + ": " + d.oneLine()
 		if f.Outcome == evaluate.Undecided {
 			message += " (undecided)"
@@ -76,8 +79,8 @@ func (c Comparison) writeAnnotations(w io.Writer) error {
 	if c.Threshold != nil && *c.Status != results.Pass {
 		annotations[0].level = ghError
 	}
-	for _, x := range changesWith(c.Changes, results.Fail) {
-		annotations = append(annotations, annotation{ghError, title, describeChange(c.changeName(x), x)})
+	for _, change := range changesWith(c.Changes, results.Fail) {
+		annotations = append(annotations, annotation{ghError, title, describeChange(c.changeName(change), change)})
 	}
 	return writeAnnotations(w, annotations)
 }

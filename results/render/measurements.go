@@ -11,7 +11,8 @@ import (
 	"storebench/results/measure"
 )
 
-// measurementsPart returns an empty table of measurements, whose first columns are those that tell cells apart.
+// measurementsPart returns an empty table of measurements. In a benchmark, settings are the headers of the
+// leading columns, which identify the cell of each row.
 func measurementsPart(title string, settings ...string) page.Part {
 	return page.Part{
 		Title: title, Columns: append(settings, "metric", "#p50", "#p99", "#max", "#samples"), KeepTogether: true,
@@ -19,12 +20,16 @@ func measurementsPart(title string, settings ...string) page.Part {
 	}
 }
 
-// addMeasurements adds a row for each metric and subject of rounds, unless the report has shown it already.
-func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(metrics.Metric) bool, settings ...string) {
-	for _, m := range slices.DeleteFunc(rounds.Metrics(), shown) {
-		all := rounds.Readings(m)
-		for _, subject := range all.Subjects() {
-			name, readings := withDetail(string(m), subject), all.Of(subject)
+// addMeasurements adds a row to p for each metric and subject of rounds, except for the metrics for which
+// shownElsewhere is true. Each row begins with settings.
+func addMeasurements(
+	p *page.Part, rounds measure.Rounds, shownElsewhere func(metrics.Metric) bool, settings ...string,
+) {
+	for _, m := range slices.DeleteFunc(rounds.Metrics(), shownElsewhere) {
+		ofMetric := rounds.Readings(m)
+		for _, subject := range ofMetric.Subjects() {
+			name := withDetail(string(m), subject)
+			readings := ofMetric.Of(subject)
 			p.Rows = append(p.Rows, slices.Concat(settings, []string{name}, measurementCells(m, readings)))
 			if lost := readings.Merged().DescribeLost(); lost != "" {
 				p.Rest += fmt.Sprintf(" %s: %s.", withDetail(name, strings.Join(settings, ", ")), lost)
@@ -33,11 +38,13 @@ func addMeasurements(p *page.Part, rounds measure.Rounds, shown func(metrics.Met
 	}
 }
 
-// measurementCells returns p50, p99, max and the number of samples.
+// measurementCells returns p50, p99, max and the number of samples. A metric with one value per round has no
+// p99, and its samples are the rounds.
 func measurementCells(m metrics.Metric, readings measure.Readings) []string {
 	format := func(x float64) string { return formatMetric(m, x, m.Unit()) }
 	if values := readings.Values(); len(values) > 0 {
-		return []string{format(measure.Median(values)), "", format(slices.Max(values)), units.Comma(int64(len(values)))}
+		rounds := units.Comma(int64(len(values)))
+		return []string{format(measure.Median(values)), "", format(slices.Max(values)), rounds}
 	}
 	p := readings.Percentiles()
 	cell := func(x *float64, q float64) string {

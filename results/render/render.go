@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 
 	"storebench/internal/page"
 	"storebench/results"
@@ -17,7 +16,8 @@ type Report interface {
 	Write(w io.Writer, format string, o Options) error
 }
 
-// The formats of each type of report. json is the result file if there is one, and summary is for jq.
+// The formats of each type of report. "json" writes the result file, if the report has one. "summary" writes
+// a few kB of JSON for tools such as jq.
 var (
 	CheckFormats      = []string{"brief", "github", "html", "json", "junit", "log", "markdown", "summary", "text"}
 	PlanFormats       = []string{"github", "html", "json", "junit", "markdown", "summary", "text"}
@@ -27,7 +27,8 @@ var (
 
 // Options select what a report contains.
 type Options struct {
-	Detail Detail // of the text format; the others can fold their details
+	// Detail applies only to the text format. HTML and Markdown always have the details, but collapse them.
+	Detail Detail
 	// Histogram adds the latency distribution of each cell of a benchmark, or of each operation of a check.
 	Histogram bool
 	// WarningsFail makes JUnit and GitHub annotations count a warning as a failure, like the exit code.
@@ -44,8 +45,8 @@ const (
 	Full          // also the reasons, and every measurement
 )
 
-// writePage writes the page that layout returns as html, markdown or text. layout adds its charts to
-// figures, which is nil for a format without them.
+// writePage writes the page that layout returns as HTML, Markdown or text. layout adds its charts to figures,
+// which is nil for Markdown and text.
 func writePage(w io.Writer, format string, o Options, layout func(figures *chartSet) page.Page) error {
 	switch format {
 	case "html":
@@ -67,9 +68,10 @@ func writePage(w io.Writer, format string, o Options, layout func(figures *chart
 // writeFile writes a result file, which storebench report can read.
 func writeFile(w io.Writer, f results.File) error {
 	data, err := f.Encode()
-	if err == nil {
-		_, err = w.Write(data)
+	if err != nil {
+		return err
 	}
+	_, err = w.Write(data)
 	return err
 }
 
@@ -80,7 +82,8 @@ func writeJSON(w io.Writer, data any) error {
 	return enc.Encode(data)
 }
 
-// folded marks parts as details.
+// folded marks parts as details, which are collapsed in HTML and Markdown, and printed as text only with
+// Full.
 func folded(parts ...page.Part) []page.Part {
 	for i := range parts {
 		parts[i].Folded = true
@@ -88,13 +91,17 @@ func folded(parts ...page.Part) []page.Part {
 	return parts
 }
 
-// unique returns the first occurrence of each element, in order, without zero values. It is never nil.
-func unique[T comparable](all []T) []T {
+// unique returns the first occurrence of each element, in order, without zero values such as "". The result
+// is never nil, so JSON encodes it as a list.
+func unique[T comparable](elements []T) []T {
 	var zero T
 	seen := map[T]bool{zero: true}
-	return slices.DeleteFunc(append([]T{}, all...), func(x T) bool {
-		duplicate := seen[x]
-		seen[x] = true
-		return duplicate
-	})
+	distinct := make([]T, 0, len(elements))
+	for _, element := range elements {
+		if !seen[element] {
+			seen[element] = true
+			distinct = append(distinct, element)
+		}
+	}
+	return distinct
 }

@@ -31,33 +31,55 @@ func resultTable(header string, rows []resultRow) page.Part {
 	return p
 }
 
-// thresholdRows returns the thresholds that have no row in the latency table, and the free space.
+// thresholdRows returns the rows of the thresholds that are not in the latency table, and of the free space.
 func (r Check) thresholdRows() (rows []resultRow) {
 	for _, f := range r.rowFindings() {
-		if f.Metric().Is(metrics.Operation) {
-			continue
+		if !f.Metric().Is(metrics.Operation) {
+			rows = append(rows, r.thresholdRow(f))
 		}
-		row := resultRow{f.Outcome, withDetail(thresholdTitle(f), r.titleDetail(f)), formatObserved(f), r.formatThresholds(f)}
-		stalls := r.findingOf(evaluate.RuleStalls)
-		if f.Metric() == metrics.IOStall && stalls != nil {
-			row.outcome = slices.MinFunc([]evaluate.Finding{f, *stalls}, evaluate.BySeverity).Outcome
-			row.title = withDetail(row.title, units.Plural(stalls.Stalls.Count, "stall"))
-			row.threshold += ", not recurring"
-		}
-		rows = append(rows, row)
 	}
-	required, available := evaluate.Space(r.Run)
-	space := resultRow{
-		evaluate.Passed, "free space", formatValue(available, units.Bytes), ">= " + units.FormatValue(required, units.Bytes),
-	}
-	if f := r.findingOf(evaluate.RuleSpace); f != nil {
-		space.outcome = f.Outcome
-	}
-	isSpace := func(h evaluate.Headroom) bool { return h.Resource == evaluate.FreeSpace }
-	if space.outcome != evaluate.Passed || slices.ContainsFunc(r.Verdict.Resources, isSpace) {
+	space := r.spaceRow()
+	spaceHasHeadroom := slices.ContainsFunc(r.Verdict.Resources, func(h evaluate.Headroom) bool {
+		return h.Resource == evaluate.FreeSpace
+	})
+	if space.outcome != evaluate.Passed || spaceHasHeadroom {
 		rows = append(rows, space)
 	}
 	return rows
+}
+
+// thresholdRow returns the row of a threshold. The row of the I/O stall also shows the rule on recurring
+// stalls, and has the worse of the two outcomes.
+func (r Check) thresholdRow(f evaluate.Finding) resultRow {
+	row := resultRow{
+		outcome:   f.Outcome,
+		title:     withDetail(thresholdTitle(f), r.titleDetail(f)),
+		result:    formatObserved(f),
+		threshold: r.formatThresholds(f),
+	}
+	recurring := r.findingOf(evaluate.RuleStalls)
+	if f.Metric() == metrics.IOStall && recurring != nil {
+		worse := slices.MinFunc([]evaluate.Finding{f, *recurring}, evaluate.BySeverity)
+		row.outcome = worse.Outcome
+		row.title = withDetail(row.title, units.Plural(recurring.Stalls.Count, "stall"))
+		row.threshold += ", not recurring"
+	}
+	return row
+}
+
+// spaceRow returns the row that compares the free space with the space that the workload requires.
+func (r Check) spaceRow() resultRow {
+	required, available := evaluate.Space(r.Run)
+	row := resultRow{
+		outcome:   evaluate.Passed,
+		title:     "free space",
+		result:    formatValue(available, units.Bytes),
+		threshold: ">= " + units.FormatValue(required, units.Bytes),
+	}
+	if f := r.findingOf(evaluate.RuleSpace); f != nil {
+		row.outcome = f.Outcome
+	}
+	return row
 }
 
 // findingOf returns the first finding of a rule, or nil.
@@ -70,7 +92,8 @@ func (r Check) findingOf(rule evaluate.Rule) *evaluate.Finding {
 	return nil
 }
 
-// rulesPart returns the table of the rules about the run as a whole. It is empty for a pass without a baseline.
+// rulesPart returns the table of the rules about the run as a whole. It is empty for a pass without a
+// baseline.
 func (r Check) rulesPart() page.Part {
 	p := resultTable("check", r.ruleRows())
 	p.Title = "Other checks"
@@ -79,25 +102,32 @@ func (r Check) rulesPart() page.Part {
 
 // ruleRows returns a row for each problem that the other tables do not mark, and one for the baseline.
 func (r Check) ruleRows() (rows []resultRow) {
-	hasStallRow := slices.ContainsFunc(r.rowFindings(), func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
+	thresholds := r.rowFindings()
+	hasStallRow := slices.ContainsFunc(thresholds, func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
 	for _, f := range firstOfEach(r.Verdict.Problems(), rowKey) {
 		inStallRow := f.Rule == evaluate.RuleStalls && hasStallRow
-		if f.Threshold == nil && f.Rule != evaluate.RuleSpace && !inStallRow {
+		inOtherTable := f.Threshold != nil || f.Rule == evaluate.RuleSpace || inStallRow
+		if !inOtherTable {
 			rows = append(rows, r.ruleRow(f))
 		}
 	}
+	// A baseline that did not pass is a problem, so it already has its row.
 	if b := r.Run.Baseline; b != nil && b.Status == results.Pass {
 		rows = append(rows, r.baselineRow(evaluate.Passed))
 	}
-	if len(r.rowFindings()) == 0 && r.Verdict.Status == results.Inconclusive && !r.Verdict.Has(evaluate.RulePlatform) {
-		rows = append(rows, resultRow{evaluate.Inconclusive, "thresholds evaluated", "0", "> 0"})
+	if len(thresholds) == 0 && r.Verdict.Status == results.Inconclusive && !r.Verdict.Has(evaluate.RulePlatform) {
+		rows = append(rows, resultRow{
+			outcome: evaluate.Inconclusive, title: "thresholds evaluated", result: "0", threshold: "> 0",
+		})
 	}
 	return rows
 }
 
 // ruleRow returns the row of a finding about the run as a whole.
 func (r Check) ruleRow(f evaluate.Finding) resultRow {
-	row := func(title, result, threshold string) resultRow { return resultRow{f.Outcome, title, result, threshold} }
+	row := func(title, result, threshold string) resultRow {
+		return resultRow{outcome: f.Outcome, title: title, result: result, threshold: threshold}
+	}
 	switch f.Rule {
 	case evaluate.RuleDurable:
 		return row("durability", "not durable", "durable")
@@ -113,7 +143,7 @@ func (r Check) ruleRow(f evaluate.Finding) resultRow {
 	case evaluate.RuleFileStore:
 		return row("max_file_store", formatBytes(int64(*f.Value)), ">= "+formatBytes(int64(f.Bound)))
 	case evaluate.RuleFullLoad:
-		return row("part of the workload that ran", fmt.Sprintf("%.2g%%", 100**f.Value), "100%")
+		return row("part of the workload that ran", fmt.Sprintf("%.2g%%", 100*(*f.Value)), "100%")
 	case evaluate.RulePlatform:
 		return row("operating system", r.Run.Host.OS, "linux")
 	case evaluate.RuleBaseline:
@@ -129,43 +159,54 @@ func (r Check) ruleRow(f evaluate.Finding) resultRow {
 // baselineRow returns the row of the regression gate.
 func (r Check) baselineRow(outcome evaluate.Outcome) resultRow {
 	b := r.Run.Baseline
-	row := resultRow{outcome, "regression", "unknown", "<= " + formatAllowed(b.Threshold)}
+	compared := units.Plural(len(b.Changes), "metric")
+	row := resultRow{
+		outcome: outcome, title: "regression", result: "unknown", threshold: "<= " + formatAllowed(b.Threshold),
+	}
 	switch b.Status {
 	case results.Pass:
 		row.result = "none detected"
 	case results.Fail:
-		row.result = fmt.Sprintf("in %d of %s", len(changesWith(b.Changes, results.Fail)), units.Plural(len(b.Changes), "metric"))
+		regressions := changesWith(b.Changes, results.Fail)
+		row.result = fmt.Sprintf("in %d of %s", len(regressions), compared)
 	}
 	if blind := r.baselineComparison().Blind(); len(blind) > 0 {
-		row.title += fmt.Sprintf(" (blind in %d of %s)", len(blind), units.Plural(len(b.Changes), "metric"))
+		row.title += fmt.Sprintf(" (blind in %d of %s)", len(blind), compared)
 	}
 	return row
 }
 
-// formatThresholds returns the strictest threshold on the statistic of f, and the one that fails the run if that is another.
+// formatThresholds formats the thresholds on the statistic of f, such as "< 100% (fails at 150%)". It leaves
+// out a warning threshold that is not stricter than the failure threshold.
 func (r Check) formatThresholds(f evaluate.Finding) string {
 	var warn, fail *profiles.Threshold
 	for _, other := range r.Verdict.Findings {
-		switch t := other.Threshold; {
-		case statisticKey(other) != statisticKey(f):
-		case t.Level == profiles.LevelWarn:
-			warn = t
-		default:
-			fail = t
+		if statisticKey(other) != statisticKey(f) {
+			continue
+		}
+		if other.Threshold.Level == profiles.LevelWarn {
+			warn = other.Threshold
+		} else {
+			fail = other.Threshold
 		}
 	}
-	if warn == nil || fail == nil || !fail.Passes(warn.Value) {
-		return formatThreshold(*cmp.Or(fail, warn))
+	switch {
+	case fail == nil:
+		return formatThreshold(*warn)
+	case warn == nil, !fail.Passes(warn.Value):
+		return formatThreshold(*fail)
 	}
-	return withDetail(formatThreshold(*warn), "fails at "+formatThresholdValue(fail.Metric, fail.Value, fail.BaseUnit()))
+	failsAt := formatThresholdValue(fail.Metric, fail.Value, fail.BaseUnit())
+	return withDetail(formatThreshold(*warn), "fails at "+failsAt)
 }
 
-// thresholdCounts counts the marked rows and the thresholds that were left out by outcome, and gives
-// the duration of the run.
+// thresholdCounts returns a sentence such as "Thresholds: 1 failed, 7 passed (12 s)." It counts the marked
+// rows of all tables, and the thresholds that were left out.
 func (r Check) thresholdCounts() string {
 	count := map[string]int{}
 	for _, f := range r.Verdict.Deciding() {
-		if f.Metric().Is(metrics.Operation) || r.leftOut(f) {
+		inLatencyTable := f.Metric().Is(metrics.Operation)
+		if inLatencyTable || r.leftOut(f) {
 			count[outcomeLabel(f.Outcome)]++
 		}
 	}
@@ -185,23 +226,26 @@ func (r Check) thresholdCounts() string {
 	return fmt.Sprintf("Thresholds: %s (%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed)
 }
 
-// symbols mark the outcome in a table row.
+// symbols maps an outcomeLabel to the mark at the start of a table row.
 var symbols = map[string]string{
 	"passed": "✓", "warned": "!", "failed": "✗", "inconclusive": "?", "not measured": "-",
 }
 
-// rowFindings returns the deciding finding of each row of the tables. Thresholds of steps that did not run have no row.
+// rowFindings returns the most severe finding of each metric and subject, which is the finding that its table
+// row shows. The thresholds of steps that did not run have no row.
 func (r Check) rowFindings() []evaluate.Finding {
 	return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut)
 }
 
-// leftOut reports whether the step of a threshold was skipped, by the user or because the run had already failed.
+// leftOut reports whether the step of a threshold was skipped, by the user or because the run had already
+// failed.
 func (r Check) leftOut(f evaluate.Finding) bool {
-	afterFailure := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
-	return f.Outcome == evaluate.Skipped || f.Outcome == evaluate.NotMeasured && afterFailure
+	failedFast := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
+	skippedAfterFailure := failedFast && f.Outcome == evaluate.NotMeasured
+	return f.Outcome == evaluate.Skipped || skippedAfterFailure
 }
 
-// thresholdsPart returns the thresholds that have no row in the latency table.
+// thresholdsPart returns the table of the thresholds that are not in the latency table.
 func (r Check) thresholdsPart() page.Part {
 	p := resultTable("CAPACITY AND FAILOVER", r.thresholdRows())
 	if r.Run.Cluster != nil {
@@ -211,66 +255,87 @@ func (r Check) thresholdsPart() page.Part {
 	if rates := r.volumeRates(); rates != "" && len(p.Rows) > 0 {
 		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
-	if reads := evaluate.RandomReadsOf(r.Run); reads != nil {
-		if use := reads.Use(); use.Capacity.Metric == metrics.BlockLoad {
-			footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
-				formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
-		}
-		warmup := describeWarmup(reads.Warmup())
-		if slices.ContainsFunc(r.rowFindings(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {
-			warmup = "The wait during a warm-up is unknown, because requests queue even with a warm cache."
-		}
-		footnotes = append(footnotes, warmup)
-	}
-	if seconds := r.Run.Rounds.Readings(metrics.FullScan).Median(); seconds > 0 {
-		stream := "the largest stream"
-		if unknownSizes(r.Run.Workload) != nil {
-			stream += " of known size"
-		}
-		footnotes = append(footnotes, fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source "+
-			"can block its publishes for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds)))
-	}
+	footnotes = append(footnotes, r.randomReadFootnotes()...)
+	footnotes = append(footnotes, r.fullScanFootnote())
 	p.Rest = strings.Join(unique(footnotes), " ")
 	return p
 }
 
-// titleDetail returns what sets a start-up time, or what a share leaves out. It returns "" for any other finding.
+// randomReadFootnotes returns sentences on the block loads and the warm-up, or nil if the run has no random
+// reads.
+func (r Check) randomReadFootnotes() (footnotes []string) {
+	reads := evaluate.RandomReadsOf(r.Run)
+	if reads == nil {
+		return nil
+	}
+	if use := reads.Use(); use.Capacity.Metric == metrics.BlockLoad {
+		footnotes = append(footnotes, "For random reads, one stream loads blocks at "+
+			formatValue(use.Capacity.Value, units.BytesPerSecond)+".")
+	}
+	warmup := describeWarmup(reads.Warmup())
+	if slices.ContainsFunc(r.rowFindings(), func(f evaluate.Finding) bool { return f.Reason == evaluate.Saturated }) {
+		warmup = "The wait during a warm-up is unknown, because requests queue even with a warm cache."
+	}
+	return append(footnotes, warmup)
+}
+
+// fullScanFootnote states the duration of a full scan, or returns "" if none was measured.
+func (r Check) fullScanFootnote() string {
+	seconds := r.Run.Rounds.Readings(metrics.FullScan).Median()
+	measured := seconds > 0
+	if !measured {
+		return ""
+	}
+	stream := "the largest stream"
+	if unknownSizes(r.Run.Workload) != nil {
+		stream += " of known size"
+	}
+	return fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source can block its publishes "+
+		"for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds))
+}
+
+// titleDetail returns the text in parentheses after the title of a threshold's row: what its value leaves
+// out, or what limits a start-up time. It returns "" for most findings.
 func (r Check) titleDetail(f evaluate.Finding) string {
-	switch s := evaluate.StartupOf(r.Run, f.Metric()); {
+	startup := evaluate.StartupOf(r.Run, f.Metric())
+	switch {
 	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
 		return "no random reads"
 	case r.Run.StepOf(f.Metric()).Fraction > 0:
 		return "reduced load"
-	case s.Seconds == 0:
+	case startup.Seconds == 0:
 		return ""
-	case s.CPUBound():
+	case startup.CPUBound():
 		return "CPU-bound"
 	}
 	return "disk-bound"
 }
 
-// volumeRates returns the capacity that was measured, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
+// volumeRates returns the measured capacity, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read". It
+// returns "" if none was measured, or if the volume hung.
 func (r Check) volumeRates() string {
 	var rates []string
 	var quota string
 	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
 		c := evaluate.CapacityOf(&r.Run.Recording, m)
-		text := formatValue(c.Value, m.Unit())
-		switch {
-		case len(c.Readings) == 0 || r.Run.HasIncident(results.Stalled):
+		if len(c.Readings) == 0 || r.Run.HasIncident(results.Stalled) {
 			continue
-		case m == metrics.WriteIOPS:
+		}
+		var text string
+		switch m {
+		case metrics.WriteIOPS:
 			text = formatCount(c.Value) + " IOPS"
-		case m == metrics.WriteThroughput:
-			text += " written"
+		case metrics.WriteThroughput:
+			text = formatValue(c.Value, m.Unit()) + " written"
 		default:
-			text += " read"
+			text = formatValue(c.Value, m.Unit()) + " read"
 		}
 		if c.AtLeast {
 			text = "at least " + text
 		}
 		rates = append(rates, text)
-		if c.AtLeast && r.Run.Host.UsableCPUs() < float64(r.Run.Host.CPUs) {
+		hasCPUQuota := r.Run.Host.UsableCPUs() < float64(r.Run.Host.CPUs)
+		if c.AtLeast && hasCPUQuota {
 			quota = fmt.Sprintf("under a quota of %.3g CPUs", r.Run.Host.UsableCPUs())
 		}
 	}

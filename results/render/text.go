@@ -18,30 +18,38 @@ const screenColumns = 80
 // painter colors a word by a status.
 type painter = func(status, word string) string
 
-// writeText writes the report with the verdict last, next to the prompt.
+// writeText writes the details, the summary and the verdict. The verdict is last, so that it is next to the
+// prompt.
 func (r Check) writeText(w io.Writer, o Options) error {
 	paint := page.Colorizer(w)
-	lines := r.verdictLines(paint)
+	var lines []string
 	if o.Detail != Brief {
-		before := r.baselineParts()
-		if o.Detail == Full {
-			before = slices.Concat(r.detailParts(""), r.optionalParts(nil), before)
-		} else {
-			before = append(compositionParts(&r.Run.Recording, nil), before...)
-		}
-		if o.Histogram {
-			before = append(before, r.histogramPart())
-		}
-		lines = append(r.summaryLines(paint, o.Detail), lines...)
-		if len(before) > 0 {
-			if err := (page.Page{Parts: before}).Text(w); err != nil {
+		if parts := r.partsAboveSummary(o); len(parts) > 0 {
+			if err := (page.Page{Parts: parts}).Text(w); err != nil {
 				return err
 			}
-			lines = slices.Insert(lines, 0, "")
+			lines = append(lines, "")
 		}
+		lines = append(lines, r.summaryLines(paint, o.Detail)...)
 	}
+	lines = append(lines, r.verdictLines(paint)...)
 	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
 	return err
+}
+
+// partsAboveSummary returns the sections that a text report prints before its summary. Most runs have none.
+func (r Check) partsAboveSummary(o Options) []page.Part {
+	var parts []page.Part
+	if o.Detail == Full {
+		parts = slices.Concat(r.detailParts(""), r.optionalParts(nil))
+	} else {
+		parts = compositionParts(&r.Run.Recording, nil)
+	}
+	parts = append(parts, r.baselineParts()...)
+	if o.Histogram {
+		parts = append(parts, r.histogramPart())
+	}
+	return parts
 }
 
 // summaryLines returns the header, the tables and the notes, and then an empty line.
@@ -80,7 +88,10 @@ func (r Check) verdictLines(paint painter) []string {
 	}
 	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))
 	sentences := []string{
-		withPrefix("Expect ", r.describePromise()), headroom, r.thresholdCounts(), withPrefix("Undecided: ", r.describeUndecided()),
+		withPrefix("Expect ", r.describePromise()),
+		headroom,
+		r.thresholdCounts(),
+		withPrefix("Undecided: ", r.describeUndecided()),
 		r.describeBaseline(),
 	}
 	for _, sentence := range sentences {
@@ -92,53 +103,84 @@ func (r Check) verdictLines(paint painter) []string {
 	return lines
 }
 
-// tableLines aligns a table whose rows begin with a status symbol. The last column is at least as wide as a usual
-// threshold. The first two share the width that the others leave, so a short title makes room for a long result.
+// columnGap is the number of spaces between two columns of a table.
+const columnGap = 2
+
+// tableLines aligns a table whose rows begin with a status symbol, and colors the symbols.
+//
+// The first two columns share the width that the others leave. The first is aligned left and the second
+// right, so a short title leaves space for a long result:
+//
+//	|<------------ shared width ------------>|  |< threshold >|
+//	✓ share of IOPS                at most 15%  < 100%
+//	✓ start-up (disk-bound)             11.9 s  < 900 s
 func tableLines(p page.Part, paint painter) (lines []string) {
-	const gap = 2
-	widthOf := func(cell string) int { return text.RuneWidthWithoutEscSequences(escape.Terminal(cell)) }
 	rows := append([][]string{p.Header()}, p.Rows...)
-	widths := slices.Repeat([]int{5}, len(p.Columns))
-	widths[len(widths)-1] = 12
-	shared := screenColumns
-	for c := 2; c < len(widths); c++ {
-		for _, row := range rows {
-			widths[c] = max(widths[c], widthOf(row[c]))
-		}
-		shared -= gap + widths[c]
-	}
-	for _, row := range rows {
-		shared = max(shared, widthOf(row[0])+gap+widthOf(row[1]))
-	}
+	sharedWidth, widths := columnWidths(rows)
 	for i, row := range rows {
-		line := text.Pad(escape.Terminal(row[0]), shared-widthOf(row[1]), ' ') + escape.Terminal(row[1])
-		if symbol, _, _ := strings.Cut(line, " "); i > 0 && symbol != "" {
+		title := text.Pad(escape.Terminal(row[0]), sharedWidth-cellWidth(row[1]), ' ')
+		line := title + escape.Terminal(row[1])
+		isHeader := i == 0
+		symbol, _, _ := strings.Cut(line, " ")
+		if !isHeader && symbol != "" {
 			line = paint(p.StatusOf(i-1), symbol) + line[len(symbol):]
 		}
-		for c := 2; c < len(row); c++ {
-			cell := row[c]
-			if !p.IsText(c) {
-				cell = text.AlignRight.Apply(cell, widths[c])
+		for column := 2; column < len(row); column++ {
+			cell := row[column]
+			if !p.IsText(column) {
+				cell = text.AlignRight.Apply(cell, widths[column])
 			}
-			line += strings.Repeat(" ", gap) + cell
+			line += strings.Repeat(" ", columnGap) + cell
 		}
 		lines = append(lines, strings.TrimRight(line, " "))
 	}
 	return lines
 }
 
-// wrap word-wraps body after prefix, with a hanging indent.
+// columnWidths returns the width that the first two columns share, and the width of each other column by its
+// index. The table fills the screen, and is wider only if its cells do not fit.
+func columnWidths(rows [][]string) (sharedWidth int, widths []int) {
+	const (
+		minWidth     = 5
+		minLastWidth = 12 // fits a usual threshold
+	)
+	widths = slices.Repeat([]int{minWidth}, len(rows[0]))
+	widths[len(widths)-1] = minLastWidth
+	sharedWidth = screenColumns
+	for column := 2; column < len(widths); column++ {
+		for _, row := range rows {
+			widths[column] = max(widths[column], cellWidth(row[column]))
+		}
+		sharedWidth -= columnGap + widths[column]
+	}
+	for _, row := range rows {
+		sharedWidth = max(sharedWidth, cellWidth(row[0])+columnGap+cellWidth(row[1]))
+	}
+	return sharedWidth, widths
+}
+
+// cellWidth returns the terminal columns that a cell takes once it is escaped.
+func cellWidth(cell string) int { return text.RuneWidthWithoutEscSequences(escape.Terminal(cell)) }
+
+// wrap word-wraps body after prefix, with a hanging indent. An empty body has no lines, not even the prefix.
 func wrap(prefix, body string) (lines []string) {
 	width := screenColumns - len(prefix)
 	for word := range strings.FieldsSeq(escape.Terminal(body)) {
-		if last := len(lines) - 1; last >= 0 && text.RuneWidthWithoutEscSequences(lines[last]+" "+word) <= width {
+		last := len(lines) - 1
+		fitsLastLine := last >= 0 && text.RuneWidthWithoutEscSequences(lines[last]+" "+word) <= width
+		if fitsLastLine {
 			lines[last] += " " + word
 		} else {
 			lines = append(lines, word)
 		}
 	}
+	indent := strings.Repeat(" ", len(prefix))
 	for i := range lines {
-		lines[i], prefix = prefix+lines[i], strings.Repeat(" ", len(prefix))
+		if i == 0 {
+			lines[i] = prefix + lines[i]
+		} else {
+			lines[i] = indent + lines[i]
+		}
 	}
 	return lines
 }
