@@ -13,12 +13,16 @@ import (
 	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/system"
 )
 
 // causeNames holds display names for the causes whose own name is too terse.
 var causeNames = map[cause.Name]string{
-	cause.Semaphore: "I/O semaphore", cause.Throttle: "I/O throttling", cause.Blocked: "I/O blocked above the device",
-	cause.CPU: "CPU contention", cause.Memory: "memory pressure",
+	cause.Semaphore: "I/O semaphore",
+	cause.Throttle:  "I/O throttling",
+	cause.Blocked:   "I/O blocked above the device",
+	cause.CPU:       "CPU contention",
+	cause.Memory:    "memory pressure",
 }
 
 // fixes has the usual fix for each cause on a volume.
@@ -41,140 +45,198 @@ var fixes = map[cause.Name]string{
 		"use a faster volume",
 }
 
-// describeCause adds the cause of a finding, its evidence and its fix. A rule keeps its own fix, unless the
-// cause is one that the kernel does not log.
+// describeCause adds the cause of a finding, its evidence and its fix. d.Cause must not be nil.
 func (d *description) describeCause(run *results.Run) {
-	c := d.Cause
-	d.cause = cmp.Or(causeNames[c.Name], string(c.Name))
+	if d.AboutDurability() { // the reason of such a finding already names the cause
+		return
+	}
+	name := d.Cause.Name
+	d.cause = cmp.Or(causeNames[name], string(name))
 	switch {
-	case d.AboutDurability(): // its reason says it all
-		d.cause = ""
 	case run.Cluster != nil:
 		d.describeClusterCause(run)
-	case c.Name == cause.Part:
+	case name == cause.Part:
 		peak, _ := d.Readings.Peak()
-		d.evidence, d.fix = partsEvidence(peak.Measurement), cmp.Or(partsFix(peak.Measurement), fixes[c.Name])
-	case evaluate.StartupOf(run, d.Metric()).Seconds > 0 && c.Name != cause.CPU:
+		d.evidence = partsEvidence(peak.Measurement)
+		d.fix = cmp.Or(partsFix(peak.Measurement), fixes[cause.Part])
+	case evaluate.StartupOf(run, d.Metric()).Seconds > 0 && name != cause.CPU:
 		d.describeStartupCause(run)
-	case d.describeRandomReadCause(run):
-	case c.Name == cause.ThinPool:
-		state := "the pool may be full, and its free space could not be read"
-		if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil {
-			state = "the pool may be full: it had " + units.Size(*pool.FreeBytes).Human() + " free before the run"
-		}
-		d.evidence, d.fix = append([]string{state}, d.evidence...), fixes[c.Name]
 	default:
-		if d.isFsyncBound(run) && c.Name != cause.CPU {
-			d.evidence = []string{"the fsync rate is below the message rate"}
-		}
-		d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
-		stalled, aboveDevice := d.Incident != nil || d.Stalls != nil, c.Name == cause.Throttle || c.Name == cause.Blocked
-		if d.fix == "" || stalled && aboveDevice || c.Name == cause.CPU {
-			d.fix = cmp.Or(d.specificFix(run), fixes[c.Name])
+		described := d.describeRandomReadCause(run)
+		if !described {
+			d.describeVolumeCause(run)
 		}
 	}
 }
 
-// describeStartupCause is describeCause for a start-up time.
+// describeVolumeCause describes a cause that follows from the statistics of the volume and the machine.
+func (d *description) describeVolumeCause(run *results.Run) {
+	name := d.Cause.Name
+	if name == cause.ThinPool {
+		d.evidence = slices.Insert(d.evidence, 0, thinPoolEvidence(run.Volume))
+		d.fix = fixes[cause.ThinPool]
+		return
+	}
+	if d.isFsyncBound(run) && name != cause.CPU {
+		d.evidence = []string{"the fsync rate is below the message rate"}
+	}
+	d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
+
+	// A rule or an incident has its own fix, which points to the volume or the kernel log. That fix does not
+	// help if the cause is above the device, or is CPU contention.
+	stalled := d.Incident != nil || d.Stalls != nil
+	aboveDevice := name == cause.Throttle || name == cause.Blocked
+	stalledAboveDevice := stalled && aboveDevice
+	if d.fix == "" || stalledAboveDevice || name == cause.CPU {
+		d.fix = cmp.Or(d.specificFix(run), fixes[name])
+	}
+}
+
+func thinPoolEvidence(v system.Volume) string {
+	if pool := v.ThinPool; pool != nil && pool.FreeBytes != nil {
+		return "the pool may be full: it had " + units.Size(*pool.FreeBytes).Human() + " free before the run"
+	}
+	return "the pool may be full, and its free space could not be read"
+}
+
+// describeStartupCause describes a slow start-up. The time with a warm page cache shows whether a faster
+// volume would be enough.
 func (d *description) describeStartupCause(run *results.Run) {
-	s := evaluate.StartupOf(run, d.Metric())
-	d.evidence = []string{"with a warm page cache it takes " + formatLongTime(s.Cached)}
-	faster, less := "a volume with more read throughput", "store less on each server"
-	if !d.Threshold.Passes(s.Cached) {
-		faster = "faster or more CPUs (a faster volume is not enough)"
-	}
+	startup := evaluate.StartupOf(run, d.Metric())
+	evidence := "with a warm page cache it takes " + formatLongTime(startup.Cached)
 	if run.Workload.Server.Encrypted() {
-		d.evidence[0] += ", which includes decryption"
+		evidence += ", which includes decryption"
 	}
+	d.evidence = []string{evidence}
+
+	readLess := "store less on each server"
 	if d.Metric() == metrics.Startup {
-		less = "shorten duplicate_window"
+		readLess = "shorten duplicate_window"
+	}
+	hardware := "a volume with more read throughput"
+	if !d.Threshold.Passes(startup.Cached) {
+		hardware = "faster or more CPUs (a faster volume is not enough)"
 	}
 	d.fix = fmt.Sprintf("raise the startup probe's failureThreshold to at least %d "+
-		"(container.merge.startupProbe in the Helm chart), %s, or use %s", capacity.FailureThreshold(s.Seconds), less, faster)
+		"(container.merge.startupProbe in the Helm chart), %s, or use %s",
+		capacity.FailureThreshold(startup.Seconds), readLess, hardware)
 }
 
-// isFsyncBound reports whether a finding is about the message rate or the backlog of streams whose messages
-// wait for an fsync, or whose erases and atomic batches do.
+// isFsyncBound reports whether a finding is about a message rate or a backlog that fsync latency limits. That
+// is so if each message waits for an fsync, or if the fsyncs of erases and atomic batches keep a stream busy.
 func (d description) isFsyncBound(run *results.Run) bool {
-	aboutMessages := d.Threshold != nil && (d.Threshold.IsMessageRate() || d.Metric() == metrics.Backlog)
+	const minBusyShare = 0.25 // of the time, in which a stream waits for its fsyncs
+	if d.Threshold == nil {
+		return false
+	}
+	aboutMessages := d.Threshold.IsMessageRate() || d.Metric() == metrics.Backlog
+	if !aboutMessages {
+		return false
+	}
 	w := run.Workload.Only(d.Subject)
-	const minBusy = 0.25 // of the time, in which a stream waits for its fsyncs
-	busy := w.SerialFsyncs() * run.Rounds.Readings(metrics.Fsync).Merged().Quantile(0.5)
-	return aboutMessages && (w.WaitsForFsync() || busy >= minBusy)
+	medianFsyncSeconds := run.Rounds.Readings(metrics.Fsync).Merged().Quantile(0.5)
+	busyShare := w.SerialFsyncs() * medianFsyncSeconds
+	return w.WaitsForFsync() || busyShare >= minBusyShare
 }
 
-// stallsFastVolume reports whether a finding is about I/O stalls that the usual fsync latency does not explain.
+// stallsFastVolume reports whether a finding is about I/O stalls that the usual fsync latency does not
+// explain.
 func (d description) stallsFastVolume(run *results.Run) bool {
 	if d.Metric() != metrics.IOStall || len(d.Readings.Stalls()) == 0 {
 		return false
 	}
+	const fastFsyncSeconds = measure.StallSeconds / 10
 	median := run.Rounds.Readings(metrics.Fsync).Percentiles().P50
-	return median != nil && *median < measure.StallSeconds/10
+	return median != nil && *median < fastFsyncSeconds
 }
 
-// specificFix returns a fix that says more than the usual one for the cause, or "".
+// specificFix returns a fix that is more specific than the entry of the cause in fixes, or "" if there is
+// none.
 func (d description) specificFix(run *results.Run) string {
+	switch d.Cause.Name {
+	case cause.CPU:
+		return quotaFix(run, d.Readings)
+	case cause.Device, cause.FileSystem:
+		return d.slowVolumeFix(run)
+	}
+	return ""
+}
+
+// slowVolumeFix names the property of the volume that must improve, or returns "" if the metric does not show
+// it.
+func (d description) slowVolumeFix(run *results.Run) string {
 	const fsyncFix = "use a volume with lower fsync latency, or lower the message rate (more IOPS do not help)"
 	w := run.Workload.Only(d.Subject)
-	switch name := d.Cause.Name; {
-	case name == cause.CPU:
-		return quotaFix(run, d.Readings)
-	case name != cause.Device && name != cause.FileSystem:
-		return ""
+	m := d.Metric()
+	unsyncedBlockWrite := m == metrics.BlockWrite && !w.WaitsForFsync()
+	lacksCapacity := d.AboutCapacity() || unsyncedBlockWrite
+	switch {
 	case d.stallsFastVolume(run):
 		return stallFix
-	case d.Metric() == metrics.LastChecksum, d.Metric() == metrics.Get:
+	case m == metrics.LastChecksum, m == metrics.Get:
 		return "use a volume with lower read latency or more read throughput"
-	case d.Metric() == metrics.WriteFullStateSync:
+	case m == metrics.WriteFullStateSync:
 		return "use a volume with more throughput, or spread the messages over more streams"
-	case !d.AboutCapacity() && (d.Metric() != metrics.BlockWrite || w.WaitsForFsync()):
+	case !lacksCapacity:
 		return ""
 	case d.isFsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
 		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
-	case d.isFsyncBound(run), d.Metric() == metrics.StreamUtilization:
+	case d.isFsyncBound(run), m == metrics.StreamUtilization:
 		return fsyncFix
-	case d.Threshold.BaseUnit() == units.BytesPerSecond, d.Metric() == metrics.ThroughputShare,
-		d.Metric() == metrics.TotalThroughputShare:
+	case d.Threshold.BaseUnit() == units.BytesPerSecond, m == metrics.ThroughputShare, m == metrics.TotalThroughputShare:
 		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
 			"or lower the message rate or size"
-	case d.Metric() == metrics.WriteIOPS, d.Metric() == metrics.IOPSShare:
+	case m == metrics.WriteIOPS, m == metrics.IOPSShare:
 		return "use a volume with more provisioned IOPS (storebench plan --requirements says how many), " +
 			"or put fewer active consumers on it"
 	}
 	return "use a volume with more IOPS or throughput, or lower the message rate"
 }
 
-// quotaFix returns the fix for readings that a CPU quota throttled, or "" if it did not. The run needs the CPUs
-// that any throttled round used, plus those that it was denied.
+// quotaFix returns the fix for readings that a CPU quota throttled, or "" if none was throttled. The fix
+// covers the whole run, not only the readings.
 func quotaFix(run *results.Run, readings measure.Readings) string {
-	needed := func(rounds measure.Rounds) (cpus float64) {
-		for _, r := range rounds {
-			if c := r.System.CPU; c != nil && c.Throttled >= measure.CPUContentionLow {
-				cpus = max(cpus, c.Own*float64(run.Host.CPUs)+c.Throttled)
-			}
-		}
-		return cpus
-	}
-	if needed(readings.Rounds()) == 0 {
+	if cpusToAvoidThrottling(readings.Rounds(), run.Host.CPUs) == 0 {
 		return ""
 	}
-	fix := fmt.Sprintf("give this run at least %.1f CPUs", needed(run.Rounds))
+	fix := fmt.Sprintf("give this run at least %.1f CPUs", cpusToAvoidThrottling(run.Rounds, run.Host.CPUs))
 	if limits := run.Host.Limits; limits != nil && limits.CPUs > 0 {
 		fix += fmt.Sprintf("; its CPU quota is %.3g", limits.CPUs)
 	}
 	return fix
 }
 
-// partsFix returns the fix for the largest part that has one, and a different fix for another sizable part.
-func partsFix(m measure.Measurement) string {
-	const maxFixes, minShare = 2, 0.1
-	var found []string
-	for _, p := range m.Parts {
-		overlaps := func(fix string) bool { return strings.Contains(fix, p.Fix) || strings.Contains(p.Fix, fix) }
-		worthListing := len(found) == 0 || len(found) < maxFixes && p.Bytes >= minShare**m.Value
-		if p.Fix != "" && worthListing && !slices.ContainsFunc(found, overlaps) {
-			found = append(found, p.Fix)
+// cpusToAvoidThrottling returns the most CPUs that a throttled round needed: the CPUs that it used plus the
+// CPU time that it was denied. It returns 0 if no round was throttled.
+func cpusToAvoidThrottling(rounds measure.Rounds, hostCPUs int) (cpus float64) {
+	for _, r := range rounds {
+		if cpu := r.System.CPU; cpu != nil && cpu.Throttled >= measure.CPUContentionLow {
+			needed := cpu.Own*float64(hostCPUs) + cpu.Throttled
+			cpus = max(cpus, needed)
 		}
 	}
-	return strings.Join(found, "; ")
+	return cpus
+}
+
+// partsFix returns the fix for the largest part of a server's memory that has a fix. If another sizable part
+// has a different fix, it adds that too.
+func partsFix(m measure.Measurement) string {
+	const (
+		maxFixes = 2
+		minShare = 0.1 // of the memory, for any part but the first
+	)
+	var listed []string
+	for _, part := range m.Parts {
+		if len(listed) == maxFixes {
+			break
+		}
+		worthListing := len(listed) == 0 || part.Bytes >= minShare*(*m.Value)
+		repeatsFix := slices.ContainsFunc(listed, func(fix string) bool {
+			return strings.Contains(fix, part.Fix) || strings.Contains(part.Fix, fix)
+		})
+		if part.Fix != "" && worthListing && !repeatsFix {
+			listed = append(listed, part.Fix)
+		}
+	}
+	return strings.Join(listed, "; ")
 }

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -34,12 +33,8 @@ func (r Check) Write(w io.Writer, format string, o Options) error {
 		return r.writeText(w, o)
 	case "brief": // for a container's termination message
 		return r.writeText(w, Options{Detail: Brief})
-	case "log": // the text and then the encoded result file, which can be recovered from a container's log
-		data, err := r.File().EncodeLog()
-		if err = cmp.Or(err, r.writeText(w, o)); err == nil {
-			_, err = w.Write(append([]byte("\n"), data...))
-		}
-		return err
+	case "log":
+		return r.writeLog(w, o)
 	case "json":
 		return writeFile(w, r.File())
 	case "summary":
@@ -58,7 +53,22 @@ func (r Check) Write(w io.Writer, format string, o Options) error {
 	})
 }
 
-// page lays out the report with the verdict first.
+// writeLog writes the text and then the encoded result file, which can be recovered from a container's log.
+// The text is written even if the result file cannot be encoded.
+func (r Check) writeLog(w io.Writer, o Options) error {
+	data, encodeErr := r.File().EncodeLog()
+	textErr := r.writeText(w, o)
+	if encodeErr != nil {
+		return encodeErr
+	}
+	if textErr != nil {
+		return textErr
+	}
+	_, err := w.Write(append([]byte("\n"), data...))
+	return err
+}
+
+// page lays out the report for HTML and Markdown, with the verdict first.
 func (r Check) page(figures *chartSet) page.Page {
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
 	p.Lines.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
@@ -68,21 +78,28 @@ func (r Check) page(figures *chartSet) page.Page {
 	p.Lines.Add("Baseline", r.describeBaseline())
 	p.Lines = slices.Concat(p.Lines, r.explain().lines(), r.header())
 
-	latency, servers, thresholds := r.latencyPart(), r.serversPart(), r.thresholdsPart()
-	latency.Title, latency.Columns[0] = "Latency (ms)", "operation"
-	charts := page.Part{Title: "Charts"}
-	p.Lead, charts.Figure = r.figures(figures)
-	thresholds.Title, thresholds.Columns[0] = "Capacity and failover", "metric"
+	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
+	servers := r.serversPart()
+	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover", "metric")
 	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.notTested())
 	if r.Run.Cluster != nil {
 		thresholds.Title = "Steady state"
-		servers.Title, servers.Columns[0] = "Latency by leader (p50/max, ms)", "server"
+		servers = withTitle(servers, "Latency by leader (p50/max, ms)", "server")
 	}
+	charts := page.Part{Title: "Charts"}
+	p.Lead, charts.Figure = r.figures(figures)
 	p.Parts = slices.Concat(
 		[]page.Part{latency, servers, charts, headroomPart(r.Verdict), thresholds, r.rulesPart()},
 		r.baselineParts(), r.optionalParts(figures),
 		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(""))
 	return p
+}
+
+// withTitle adapts a table of the text summary, whose first column header serves as its title, to a page.
+func withTitle(table page.Part, title, firstColumn string) page.Part {
+	table.Title = title
+	table.Columns[0] = firstColumn
+	return table
 }
 
 // optionalParts returns what only some runs have: the timeline of a soak, and a server's memory by factor.
@@ -94,31 +111,51 @@ func (r Check) optionalParts(figures *chartSet) []page.Part {
 	return parts
 }
 
-// detailParts returns the reasons for each problem, all thresholds, and the measurements that the tables
-// of the summary do not have. atLoad, which may be empty, ends the title of those.
-func (r Check) detailParts(atLoad string) (parts []page.Part) {
-	shown := map[[2]string]bool{} // a statistic that fails has also missed its warning threshold
-	for _, f := range r.Verdict.Problems() {
-		if f.Outcome != evaluate.NotMeasured && !shown[statisticKey(f)] {
-			shown[statisticKey(f)] = f.Threshold != nil
-			d := describe(r.Run, f)
-			title := strings.ToUpper(outcomeLabel(f.Outcome)) + " " + d.title
-			parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: d.lines()})
-		}
-	}
-	// Of any other latency, the summary has only the statistic that a threshold bounds.
-	rows, others := r.rowFindings(), measurementsPart("Other measurements"+atLoad)
-	others.Rest += " The names are those of --threshold."
-	addMeasurements(&others, r.Run.Rounds, func(m metrics.Metric) bool {
-		hasValue := func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil }
-		if !m.Is(metrics.Histogram) {
-			return slices.ContainsFunc(rows, hasValue)
-		}
-		return m.Is(metrics.Operation) || r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
-	})
-	return folded(append(parts, r.allThresholdsPart(), others,
+// detailParts returns the folded sections: the reasons for each problem, all thresholds, the measurements
+// that the summary lacks, and the environment. In a plan, atLoad is a suffix for the title of the
+// measurements, such as " at 800 msg/s".
+func (r Check) detailParts(atLoad string) []page.Part {
+	parts := append(r.problemParts(),
+		r.allThresholdsPart(),
+		r.otherMeasurementsPart(atLoad),
 		page.BulletList("Not tested", volumeCaveats(r.Run)...),
-		page.Part{Title: "Environment", Lines: environment(r.Run)})...)
+		page.Part{Title: "Environment", Lines: environment(r.Run)})
+	return folded(parts...)
+}
+
+// problemParts returns a section for each problem, except for thresholds that were not measured. A statistic
+// that fails has also missed its warning threshold, so only its most severe finding gets a section.
+func (r Check) problemParts() (parts []page.Part) {
+	shown := map[findingKey]bool{}
+	for _, f := range r.Verdict.Problems() {
+		if f.Outcome == evaluate.NotMeasured || shown[statisticKey(f)] {
+			continue
+		}
+		if f.Threshold != nil {
+			shown[statisticKey(f)] = true
+		}
+		d := describe(r.Run, f)
+		title := strings.ToUpper(outcomeLabel(f.Outcome)) + " " + d.title
+		parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: d.lines()})
+	}
+	return parts
+}
+
+// otherMeasurementsPart returns the table of the metrics that the summary does not show in full.
+func (r Check) otherMeasurementsPart(atLoad string) page.Part {
+	findings := r.rowFindings()
+	inSummary := func(m metrics.Metric) bool {
+		if m.Is(metrics.Histogram) {
+			// The row of a threshold does not count for a latency, because it has only one statistic.
+			inServersTable := r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
+			return m.Is(metrics.Operation) || inServersTable
+		}
+		return slices.ContainsFunc(findings, func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil })
+	}
+	p := measurementsPart("Other measurements" + atLoad)
+	p.Rest += " The names are those of --threshold."
+	addMeasurements(&p, r.Run.Rounds, inSummary)
+	return p
 }
 
 // allThresholdsPart lists every threshold by its level.

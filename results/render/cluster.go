@@ -15,7 +15,7 @@ import (
 	"storebench/results/evaluate"
 )
 
-// clusterHeader is Check.header for a running cluster.
+// clusterHeader returns the lines that the report on a running cluster begins with.
 func clusterHeader(run *results.Run) (lines page.Lines) {
 	c := run.Cluster
 	tested := units.Plural(len(c.Servers), "server") + " tested"
@@ -28,7 +28,8 @@ func clusterHeader(run *results.Run) (lines page.Lines) {
 
 // clusterNotTested lists what the check of a running cluster did not cover.
 func clusterNotTested(run *results.Run) []string {
-	items, server := []string{"failover", "reads of old messages", "burst credits"}, run.Workload.Server
+	items := []string{"failover", "reads of old messages", "burst credits"}
+	server := run.Workload.Server
 	if !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds() {
 		items = append(items, "a periodic sync")
 	}
@@ -43,7 +44,8 @@ func clusterNotTested(run *results.Run) []string {
 	return append(items, run.Workload.NotCovered()...)
 }
 
-// clusterNotes returns the caveat for a workload that reads random blocks, which a running cluster has cached.
+// clusterNotes returns a caveat if the workload has gets or KV puts. These read random blocks, which in the
+// small test streams of a running cluster are always cached.
 func clusterNotes(w workload.Workload) []string {
 	hasPuts := func(g workload.StreamGroup) bool { return g.Rate > 0 && g.Config.Kind() == workload.KindKV }
 	if w.GetRate() == 0 && !slices.ContainsFunc(w.Streams, hasPuts) {
@@ -56,8 +58,8 @@ func clusterNotes(w workload.Workload) []string {
 // serverMetrics are the columns of the table of servers.
 var serverMetrics = []metrics.Metric{metrics.RoundTrip, metrics.ReplicatedWrite, metrics.FsyncDelay, metrics.LeaderAck}
 
-// serversPart returns the latencies with each server as the leader. It is empty for a volume. Its rows have no
-// mark, because most of its columns have no threshold.
+// serversPart returns the latencies with each server as the leader. It is empty for a volume. Its rows have
+// no mark, because most of its columns have no threshold.
 func (r Check) serversPart() page.Part {
 	if r.Run.Cluster == nil {
 		return page.Part{}
@@ -70,15 +72,20 @@ func (r Check) serversPart() page.Part {
 	for _, name := range r.Run.Cluster.Servers {
 		row := []string{"  " + name}
 		for _, m := range serverMetrics {
-			cells := percentileCells(r.Run.Rounds.Readings(m).Of(name).Percentiles())
-			row = append(row, strings.TrimPrefix(cells[0]+"/"+cells[3], missing+"/"))
+			latency := formatPercentiles(r.Run.Rounds.Readings(m).Of(name).Percentiles())
+			cell := latency.max
+			if latency.p50 != missing {
+				cell = latency.p50 + "/" + latency.max
+			}
+			row = append(row, cell)
 		}
 		p.Rows = append(p.Rows, row)
 	}
 	return p
 }
 
-// describeClusterCause is describeCause for a running cluster.
+// describeClusterCause adds the cause, the evidence and the fix of a finding in a running cluster. A rule or
+// an incident keeps its own fix.
 func (d *description) describeClusterCause(run *results.Run) {
 	const checkDir = "storebench check DIR on an empty volume of the same kind"
 	c := d.Cause
@@ -90,9 +97,11 @@ func (d *description) describeClusterCause(run *results.Run) {
 	case cause.ServerError:
 		fix = "check the servers' logs, and change any limit that the error names"
 	case cause.CPU:
-		d.cause, fix = "this client", "give storebench more CPU, or run it on another machine than the servers"
+		d.cause = "this client"
+		fix = "give storebench more CPU, or run it on another machine than the servers"
 	case cause.Device:
-		d.cause, fix = "storage", "use faster storage for "+servers+"; "+checkDir+" shows what it lacks"
+		d.cause = "storage"
+		fix = "use faster storage for " + servers + "; " + checkDir + " shows what it lacks"
 	case cause.NetworkOrCPU:
 		fix = "check the CPU usage and the network of " + servers +
 			"; if all servers are slow, also the network of this client"
@@ -102,11 +111,14 @@ func (d *description) describeClusterCause(run *results.Run) {
 	if len(c.Servers) > 0 && c.Name != cause.Unavailable {
 		d.cause += " on " + servers
 	}
-	d.evidence, d.fix = append(d.evidence, clusterEvidence(run, d.Finding)...), cmp.Or(d.fix, fix)
+	d.evidence = append(d.evidence, clusterEvidence(run, d.Finding)...)
+	if d.fix == "" {
+		d.fix = fix
+	}
 }
 
-// clusterEvidence returns what was observed of the cause of a finding in a running cluster.
-func clusterEvidence(run *results.Run, f evaluate.Finding) (all []string) {
+// clusterEvidence describes the observation that points to the cause of a finding in a running cluster.
+func clusterEvidence(run *results.Run, f evaluate.Finding) (evidence []string) {
 	c := f.Cause
 	seconds := func(x float64) string { return formatValue(x, units.Seconds) }
 	switch c.Sign {
@@ -135,18 +147,18 @@ func clusterEvidence(run *results.Run, f evaluate.Finding) (all []string) {
 		return []string{fmt.Sprintf("the servers limit max_ack_pending to %.0f", c.Value)}
 	case cause.FailedPublishes:
 		for _, r := range run.Rounds.Readings(metrics.PublishAck) {
-			all = append(all, r.Warnings...)
+			evidence = append(evidence, r.Warnings...)
 		}
 	case cause.FailedGets:
 		for _, r := range run.Rounds.Readings(metrics.Get) {
-			all = append(all, r.Warnings...)
+			evidence = append(evidence, r.Warnings...)
 		}
 	case cause.Rejection:
 		for _, in := range run.Incidents {
 			if in.Kind == results.Rejected || in.Kind == results.StoreFull {
-				all = append(all, in.Detail)
+				evidence = append(evidence, in.Detail)
 			}
 		}
 	}
-	return unique(all)
+	return unique(evidence)
 }

@@ -13,44 +13,49 @@ import (
 	"storebench/results/system"
 )
 
-// volumeEvidence returns the statistics that point to the cause.
-func (d description) volumeEvidence(v system.Volume) (all []string) {
-	c, s := d.Cause, d.Cause.Stats
+// volumeEvidence returns the statistics that point to the cause, the strongest first.
+func (d description) volumeEvidence(v system.Volume) []string {
+	stats := d.Cause.Stats
+	fileSystem := []string{"the file system is " + v.FileSystem}
 	switch {
 	case d.Metric() == metrics.CatchupMissing:
 		return []string{"acknowledged messages were missing after the catch-up"}
-	case s == nil && c.Name == cause.FileSystem:
-		return []string{"the file system is " + v.FileSystem}
-	case s == nil:
+	case stats == nil && d.Cause.Name == cause.FileSystem:
+		return fileSystem
+	case stats == nil:
 		return nil
 	}
-	var limit, ioWait []string
-	if l := c.IOLimit; l != nil {
-		limit = []string{fmt.Sprintf("a cgroup limits %s to %s", l.Name, formatIOLimit(l))}
+
+	var cgroupLimit, ioWait []string
+	if limit := d.Cause.IOLimit; limit != nil {
+		cgroupLimit = []string{fmt.Sprintf("a cgroup limits %s to %s", limit.Name, formatIOLimit(limit))}
 	}
-	if s.HasPressure {
-		ioWait = []string{fmt.Sprintf("tasks waited for I/O %.0f%% of the time (PSI)", 100*s.IO)}
+	if stats.HasPressure {
+		ioWait = []string{fmt.Sprintf("tasks waited for I/O %.0f%% of the time (PSI)", 100*stats.IO)}
 	}
-	switch device := deviceEvidence(s, d.AboutCapacity()); c.Name {
+	device := deviceEvidence(stats, d.AboutCapacity())
+
+	var evidence []string
+	switch d.Cause.Name {
 	case cause.Semaphore:
-		all = semaphoreEvidence(s)
+		evidence = semaphoreEvidence(stats)
 	case cause.Memory:
-		all = []string{fmt.Sprintf("tasks waited for memory %.0f%% of the time (PSI)", 100*s.Memory)}
+		evidence = []string{fmt.Sprintf("tasks waited for memory %.0f%% of the time (PSI)", 100*stats.Memory)}
 	case cause.CPU:
-		all = slices.Concat(cpuEvidence(s), limit)
+		evidence = slices.Concat(cpuEvidence(stats), cgroupLimit)
 	case cause.Device:
-		all = device
+		evidence = device
 	case cause.Throttle, cause.Blocked:
-		all = slices.Concat(limit, ioWait, device)
+		evidence = slices.Concat(cgroupLimit, ioWait, device)
 	case cause.FileSystem:
-		all = slices.Concat([]string{"the file system is " + v.FileSystem}, ioWait)
+		evidence = slices.Concat(fileSystem, ioWait)
 	default:
-		all = slices.Concat(cpuEvidence(s), ioWait, device)
+		evidence = slices.Concat(cpuEvidence(stats), ioWait, device)
 	}
-	if len(all) == 0 {
+	if len(evidence) == 0 {
 		return []string{"neither PSI nor block device statistics are available"}
 	}
-	return all
+	return evidence
 }
 
 // formatIOLimit lists the limits that are set, such as "50 write IOPS".
@@ -69,66 +74,67 @@ func formatIOLimit(l *system.IOLimit) string {
 }
 
 func semaphoreEvidence(s *cause.Stats) []string {
-	all := []string{fmt.Sprintf("%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s",
-		100*min(1, s.Waited/s.Total), s.SemaphoreSize, formatValue(s.MaxWait, units.Seconds))}
+	waitShare := min(1, s.Waited/s.Total)
+	evidence := []string{fmt.Sprintf("%.0f%% of the latency was spent waiting for a semaphore of %d, max wait %s",
+		100*waitShare, s.SemaphoreSize, formatValue(s.MaxWait, units.Seconds))}
 	if n := s.PendingWaits; n > 0 {
-		all = append(all, units.Comma(n)+" operations were still waiting for it when the round timed out")
+		evidence = append(evidence, units.Comma(n)+" operations were still waiting for it when the round timed out")
 	}
-	return all
+	return evidence
 }
 
-func cpuEvidence(s *cause.Stats) (all []string) {
-	for _, share := range []struct {
-		value, from float64
-		format      string
-	}{
-		{s.Lost, measure.CPUContentionLow, "tasks waited for a CPU %.0f%% of the time"},
-		{s.Quota, measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time"},
-		{s.Steal, measure.CPUContentionLow, "CPU steal time was %.0f%%"},
-		{s.CPUBusy, cause.CPUBusy, "the CPUs were %.0f%% busy"},
-	} {
-		if share.value >= share.from {
-			all = append(all, fmt.Sprintf(share.format, 100*share.value))
+// cpuEvidence lists the signs of CPU contention that are high enough to matter.
+func cpuEvidence(s *cause.Stats) (evidence []string) {
+	add := func(share, minShare float64, format string) {
+		if share >= minShare {
+			evidence = append(evidence, fmt.Sprintf(format, 100*share))
 		}
 	}
-	return all
+	add(s.Lost, measure.CPUContentionLow, "tasks waited for a CPU %.0f%% of the time")
+	add(s.Quota, measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time")
+	add(s.Steal, measure.CPUContentionLow, "CPU steal time was %.0f%%")
+	add(s.CPUBusy, cause.CPUBusy, "the CPUs were %.0f%% busy")
+	return evidence
 }
 
-// deviceEvidence describes the device's utilization and latencies, and with withRates what it completed.
+// deviceEvidence describes the device's utilization and latencies. withRates adds its write IOPS and
+// throughput.
 func deviceEvidence(s *cause.Stats, withRates bool) []string {
 	if s.Device == "" {
 		return nil
 	}
-	all := []string{fmt.Sprintf("%s was at %.0f%% utilization", s.Device, 100*s.Busy)}
+	evidence := []string{fmt.Sprintf("%s was at %.0f%% utilization", s.Device, 100*s.Busy)}
 	latency := map[string]float64{"flush": s.Flush, "write": s.Write, "read": s.Read}
-	requests := []string{"flush", "write", "read"} // sorted slowest first, since a summary shows only one
+	requests := []string{"flush", "write", "read"}
+	// The slowest type of request comes first, because a summary shows only one.
 	slices.SortStableFunc(requests, func(a, b string) int { return cmp.Compare(latency[b], latency[a]) })
 	for _, request := range requests {
-		if x := latency[request]; x > 0 {
-			all = append(all, fmt.Sprintf("mean device %s latency %s", request, formatValue(x, units.Seconds)))
+		if seconds := latency[request]; seconds > 0 {
+			mean := formatValue(seconds, units.Seconds)
+			evidence = append(evidence, fmt.Sprintf("mean device %s latency %s", request, mean))
 		}
 	}
 	if withRates && s.IOPS > 0 {
 		throughput := formatValue(s.Throughput, units.BytesPerSecond)
-		all = append(all, fmt.Sprintf("%s write IOPS at %s", units.Number(s.IOPS), throughput))
+		evidence = append(evidence, fmt.Sprintf("%s write IOPS at %s", units.Number(s.IOPS), throughput))
 	}
 	if s.Stopped {
-		all = append(all, "operations stopped completing")
+		evidence = append(evidence, "operations stopped completing")
 	}
-	return all
+	return evidence
 }
 
-// partsEvidence names the largest parts of a value that is too large.
+// partsEvidence names the largest parts of a server's memory, with their percentages.
 func partsEvidence(m measure.Measurement) []string {
-	first := m.Parts[0]
-	all := []string{fmt.Sprintf("%s accounts for %.0f%% (%s)",
-		first.Name, 100*first.Bytes / *m.Value, first.Description)}
+	percent := func(p measure.Part) float64 { return 100 * p.Bytes / *m.Value }
+	largest := m.Parts[0]
+	evidence := []string{fmt.Sprintf("%s accounts for %.0f%% (%s)", largest.Name, percent(largest), largest.Description)}
 	var next []string
 	for _, p := range m.Parts[1:min(maxListed, len(m.Parts))] {
-		next = append(next, fmt.Sprintf("%s %.0f%%", p.Name, 100*p.Bytes / *m.Value))
+		next = append(next, fmt.Sprintf("%s %.0f%%", p.Name, percent(p)))
 	}
 	if next != nil {
-		all = append(all, "then "+strings.Join(next, ", "))
+		evidence = append(evidence, "then "+strings.Join(next, ", "))
 	}
-	return all
+	return evidence
 }

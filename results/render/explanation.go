@@ -27,6 +27,7 @@ func (e explanation) lines() (lines page.Lines) {
 	return lines
 }
 
+// explain describes the most severe problem of the run, or why the run has no verdict.
 func (r Check) explain() explanation {
 	problems := r.Verdict.Problems()
 	switch {
@@ -38,44 +39,62 @@ func (r Check) explain() explanation {
 		}
 	case len(problems) == 0 && r.Verdict.Status == results.Inconclusive:
 		return explanation{
-			Cause: "No threshold was evaluated.", Impact: "Nothing is known about this volume.",
-			Fix: "Use a profile with thresholds, or add one with --threshold.",
+			Cause:  "No threshold was evaluated.",
+			Impact: "Nothing is known about this volume.",
+			Fix:    "Use a profile with thresholds, or add one with --threshold.",
 		}
 	case len(problems) == 0:
 		return explanation{}
 	}
 	d := describe(r.Run, problems[0])
-	if d.Threshold != nil && !isFault(d.Finding) && d.impact != "" {
+	undecided := d.Threshold != nil && !isFault(d.Finding)
+	if undecided && d.impact != "" {
 		d.impact = "unknown; if the threshold is exceeded: " + uncapitalize(d.impact)
 	}
 	return explanation{
-		withPeriod(d.summary()), withPeriod(capitalize(d.impact)), withPeriod(capitalize(d.fix)),
-		r.otherFaults(problems),
+		Cause:  withPeriod(d.summary()),
+		Impact: withPeriod(capitalize(d.impact)),
+		Fix:    withPeriod(capitalize(d.fix)),
+		Also:   r.otherFaults(problems),
 	}
 }
 
-// otherFaults lists the failures and warnings after the first problem, and the fix of the worst one with another
-// cause. A hang explains all that are about speed, and an I/O error explains failed operations.
+// otherFaults lists the failures and warnings after the first problem. It adds the fix for the most severe
+// fault that has another cause, since the fix for the first problem will not remove that fault.
 func (r Check) otherFaults(problems []evaluate.Finding) string {
-	hung := r.Run.HasIncident(results.Stalled)
 	var faults []string
-	var otherFix string
+	var separateFix string
 	for _, f := range firstOfEach(problems, rowKey)[1:] {
-		if !isFault(f) || hung && !f.AboutDurability() && !f.IsIncident(results.Stalled) {
-			continue
-		}
-		if r.Run.HasIncident(results.VolumeError) && missedByLoss(f) {
+		if !isFault(f) || r.explainedByIncident(f) {
 			continue
 		}
 		d := describe(r.Run, f)
-		faults = append(faults, d.title)
+		fault := d.title
 		if f.Threshold != nil {
-			faults[len(faults)-1] += ": " + describeObserved(f)
+			fault += ": " + describeObserved(f)
 		}
-		first := problems[0].Cause
-		if otherFix == "" && f.Cause != nil && f.Cause.Name != cause.Unknown && (first == nil || first.Name != f.Cause.Name) {
-			otherFix = fmt.Sprintf(" Separate fix for %s: %s.", uncapitalize(d.title), d.fix)
+		faults = append(faults, fault)
+		if separateFix == "" && hasOtherCause(f, problems[0]) {
+			separateFix = fmt.Sprintf(" Separate fix for %s: %s.", uncapitalize(d.title), d.fix)
 		}
 	}
-	return withPeriod(strings.Join(faults, "; ")) + otherFix
+	return withPeriod(strings.Join(faults, "; ")) + separateFix
+}
+
+// explainedByIncident reports whether a fault is only the consequence of an incident. A hang explains every
+// fault that is about speed, and an I/O error explains failed operations.
+func (r Check) explainedByIncident(f evaluate.Finding) bool {
+	aboutSpeed := !f.AboutDurability() && !f.IsIncident(results.Stalled)
+	if aboutSpeed && r.Run.HasIncident(results.Stalled) {
+		return true
+	}
+	return r.Run.HasIncident(results.VolumeError) && missedByLoss(f)
+}
+
+// hasOtherCause reports whether f has a known cause that is not the cause of first.
+func hasOtherCause(f, first evaluate.Finding) bool {
+	if f.Cause == nil || f.Cause.Name == cause.Unknown {
+		return false
+	}
+	return first.Cause == nil || first.Cause.Name != f.Cause.Name
 }

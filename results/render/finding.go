@@ -15,14 +15,16 @@ import (
 // maxListed is how many stalls, parts or log lines a finding lists.
 const maxListed = 3
 
-// description is a finding in words. Its texts are clauses without a period, except for the Why of a threshold.
+// description is a finding in words. Its texts are clauses without a period, except for the impact of a
+// threshold, which is a sentence from the profile.
 type description struct {
 	evaluate.Finding
-	title       string
-	reasons     []string // the deciding one first
-	cause       string   // the name of the cause; empty if it has none
-	evidence    []string // for the cause, the strongest first
-	impact, fix string
+	title    string
+	reasons  []string // why the finding has its outcome, the deciding reason first; never empty
+	cause    string   // the display name of the cause; empty if the finding has none
+	evidence []string // for the cause, the strongest first
+	impact   string   // what servers or clients would experience
+	fix      string   // what the user can do
 }
 
 // describe puts a finding of run into words.
@@ -35,12 +37,6 @@ func describe(run *results.Run, f evaluate.Finding) description {
 		d.reasons = thresholdReasons(run, f)
 	case evaluate.RuleIncident:
 		d.describeIncident(run)
-	case evaluate.RuleNoopSync:
-		d.describeNoopSync()
-	case evaluate.RuleSlowdown:
-		d.describeSlowdown(run)
-	case evaluate.RuleStalls:
-		d.describeRecurringStalls(run)
 	default:
 		d.describeRule(run)
 	}
@@ -60,24 +56,26 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	return d
 }
 
-// fastAcksCaveat returns a sentence for a fault whose impact is slow acks, if those of the test cluster were fast.
-// Otherwise it returns "".
+// fastAcksCaveat resolves an apparent contradiction: a fault predicts slow acks, but the latency table shows
+// fast acks in the test cluster, which ran for only a part of the check. It returns "" if there is no
+// contradiction.
 func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 	blocksStreams := f.Stalls != nil || f.Metric() == metrics.IOStall || f.Metric() == metrics.WriteFullStateSync
 	delaysAcks := blocksStreams || f.AboutClients() || f.AboutCapacity()
-	custom := f.Threshold != nil && f.Threshold.Custom
-	if !isFault(f) || !delaysAcks || custom || run.Cluster != nil {
+	predictsSlowAcks := isFault(f) && delaysAcks && !isCustomThreshold(f)
+	if !predictsSlowAcks || run.Cluster != nil {
 		return ""
 	}
-	slowSeconds := 1.0
+	slowAckSeconds := 1.0
 	if f.Stalls != nil {
-		slowSeconds = f.Stalls.Length / 2
+		slowAckSeconds = f.Stalls.Length / 2
 	}
 	readings := run.Rounds.Readings(metrics.PublishAck)
 	acks := readings.Merged()
-	if acks.Count() == 0 || acks.Lost() > 0 || acks.Max() >= slowSeconds {
+	if acks.Count() == 0 || acks.Lost() > 0 || acks.Max() >= slowAckSeconds {
 		return ""
 	}
+	// The stream groups ran at the same time, so the duration is that of any one of them.
 	seconds := readings.Of(readings[0].Subject).Elapsed()
 	return "The publish ack row does not show this: it covers only " + formatWholeSeconds(seconds) + " of the run."
 }
@@ -90,28 +88,41 @@ func (d description) titleWithValue() string {
 	return fmt.Sprintf("%s: %s (threshold %s)", d.title, describeObserved(d.Finding), formatThreshold(*d.Threshold))
 }
 
-// causeWithEvidence returns the cause with at most limit items of evidence, or "" if there is none.
+// maxSummaryEvidence is how many items of evidence a summary or a caption shows.
+const maxSummaryEvidence = 2
+
+// causeWithEvidence returns "cause: evidence; evidence", with at most limit items of evidence. Either side
+// may be missing, and the result is "" if both are.
 func (d description) causeWithEvidence(limit int) string {
-	evidence := strings.Join(d.evidence[:min(limit, len(d.evidence))], "; ")
+	count := min(limit, len(d.evidence))
+	evidence := strings.Join(d.evidence[:count], "; ")
 	return strings.Trim(d.cause+": "+evidence, ": ")
 }
 
-// summary returns what happened, and the cause with its strongest evidence.
+// summary returns one or two sentences: what happened, and why. The latter is the cause with its strongest
+// evidence, or else the deciding reason.
 func (d description) summary() string {
-	what, why := d.titleWithValue(), d.causeWithEvidence(2)
+	what := d.titleWithValue()
+	why := d.causeWithEvidence(maxSummaryEvidence)
 	switch {
-	case d.AboutDurability(), d.Rule == evaluate.RuleBaseline: // the reason begins with a name, which keeps its case
+	case d.AboutDurability(), d.Rule == evaluate.RuleBaseline:
+		// The reason begins with a name, such as tmpfs or fsync.p50, which must not be capitalized.
 		return what + ": " + d.reasons[0]
 	case d.Incident != nil && why != "":
-		what += " " + d.reasons[0] // when it happened
+		when := d.reasons[0]
+		what += " " + when
 	case d.Slowdown != nil, d.Stalls != nil:
-		if what += ": " + d.reasons[0]; d.Cause.Name == cause.Unknown {
+		what += ": " + d.reasons[0]
+		if d.Cause.Name == cause.Unknown {
 			return what
 		}
 	case d.Cause != nil && d.Cause.Name == cause.Unknown:
 		why = "cause " + why
 	}
-	return withPeriod(what) + " " + capitalize(cmp.Or(why, d.reasons[0]))
+	if why == "" {
+		why = d.reasons[0]
+	}
+	return withPeriod(what) + " " + capitalize(why)
 }
 
 // lines returns everything about the finding as labeled lines.
@@ -133,24 +144,27 @@ func (d description) lines() (lines page.Lines) {
 	return lines
 }
 
-// oneLine returns the value, the threshold and the cause.
+// oneLine returns a text such as "observed 4.0 s, threshold < 2 s, cause device". A finding without an
+// observed value begins with its reasons instead.
 func (d description) oneLine() string {
-	items := []string{strings.Join(d.reasons, "; ")}
-	if t := d.Threshold; t != nil {
-		if d.Value != nil {
-			items[0] = "observed " + describeObserved(d.Finding)
-		}
-		items = append(items, "threshold "+formatThreshold(*t))
+	text := strings.Join(d.reasons, "; ")
+	if d.Threshold != nil && d.Value != nil {
+		text = "observed " + describeObserved(d.Finding)
+	}
+	if d.Threshold != nil {
+		text += ", threshold " + formatThreshold(*d.Threshold)
 	}
 	if d.Cause != nil {
-		items = append(items, "cause "+string(d.Cause.Name))
+		text += ", cause " + string(d.Cause.Name)
 	}
-	return strings.Join(items, ", ")
+	return text
 }
 
 // outcomeLabels are the values of outcomeLabel, in the order of a report.
 var outcomeLabels = []string{"failed", "warned", "inconclusive", "passed", "not measured", "skipped"}
 
+// outcomeLabel returns the word for an outcome in a report, which does not distinguish undecided from
+// inconclusive.
 func outcomeLabel(o evaluate.Outcome) string {
 	if o == evaluate.Undecided {
 		o = evaluate.Inconclusive
@@ -158,20 +172,32 @@ func outcomeLabel(o evaluate.Outcome) string {
 	return strings.ReplaceAll(string(o), "-", " ")
 }
 
+// isFault reports whether f failed or warned. Unlike Finding.IsProblem, it excludes findings that lack data.
 func isFault(f evaluate.Finding) bool {
 	return f.Outcome == evaluate.Failed || f.Outcome == evaluate.Warned
 }
 
-// rowKey is the same for the findings about one metric and subject, or of one other rule.
-func rowKey(f evaluate.Finding) [2]string {
-	return [2]string{cmp.Or(string(f.Metric()), f.ID()), f.Subject}
+// isCustomThreshold reports whether f is about a threshold that the user added.
+func isCustomThreshold(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }
+
+// findingKey groups related findings.
+type findingKey struct{ name, subject string }
+
+// rowKey groups the findings that share a table row: all thresholds on one metric and subject, such as
+// fsync.p99 and fsync.max, or all findings of one rule or kind of incident.
+func rowKey(f evaluate.Finding) findingKey {
+	if f.Metric() != "" {
+		return findingKey{string(f.Metric()), f.Subject}
+	}
+	return findingKey{f.ID(), f.Subject}
 }
 
-// statisticKey is like rowKey, but tells the statistics of a metric apart.
-func statisticKey(f evaluate.Finding) [2]string { return [2]string{f.ID(), f.Subject} }
+// statisticKey is finer than rowKey: it groups only the warning and the failure threshold on one statistic,
+// such as fsync.p99.
+func statisticKey(f evaluate.Finding) findingKey { return findingKey{f.ID(), f.Subject} }
 
 // firstOfEach keeps the first of the findings with the same key.
-func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) [2]string) (first []evaluate.Finding) {
+func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) findingKey) (first []evaluate.Finding) {
 	for _, same := range results.GroupBy(findings, key) {
 		first = append(first, same[0])
 	}

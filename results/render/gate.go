@@ -13,14 +13,18 @@ import (
 	"storebench/results/evaluate"
 )
 
-// baselineComparison returns the comparison of a check with its baseline, which it must have.
+// baselineComparison returns the comparison of a check with its baseline. Run.Baseline must not be nil.
 func (r Check) baselineComparison() Comparison {
 	b := r.Run.Baseline
 	sides := []*compare.Candidate{
 		{Group: compare.Group{Name: "base"}}, {Group: compare.Group{Name: "new"}, Unmatched: b.Unmatched},
 	}
 	return Comparison{&compare.Comparison{
-		Reference: "base", Threshold: &b.Threshold, Status: &b.Status, Candidates: sides, Changes: b.Changes,
+		Reference:   "base",
+		Threshold:   &b.Threshold,
+		Status:      &b.Status,
+		Candidates:  sides,
+		Changes:     b.Changes,
 		Differences: b.Differences,
 	}}
 }
@@ -36,7 +40,8 @@ func (r Check) baselineParts() []page.Part {
 	return []page.Part{changes, c.warnings()}
 }
 
-// describeBaseline states what a check was compared with, and what that could miss. It returns "" without a baseline.
+// describeBaseline states which metrics were compared with the baseline, and which regressions the comparison
+// could have missed. It returns "" without a baseline.
 func (r Check) describeBaseline() string {
 	b := r.Run.Baseline
 	if b == nil {
@@ -44,14 +49,12 @@ func (r Check) describeBaseline() string {
 	}
 	c := r.baselineComparison()
 	text := fmt.Sprintf("Compared %s with the baseline of %s", c.comparedMetrics(), b.Started.Format(time.DateOnly))
-	if b.Status == results.Pass { // Cause explains any other outcome
-		text += ": no regression of more than " + formatAllowed(b.Threshold) + " was detected"
+	blindness := withPrefix(" ", c.describeBlindness())
+	if b.Status != results.Pass { // the report's Cause and Fix lines have the outcome and the advice
+		return text + "." + blindness
 	}
-	text += "." + withPrefix(" ", c.describeBlindness())
-	if b.Status == results.Pass { // Fix has the advice for any other outcome
-		text += withPrefix(" ", c.noiseAdvice())
-	}
-	return text
+	text += ": no regression of more than " + formatAllowed(b.Threshold) + " was detected."
+	return text + blindness + withPrefix(" ", c.noiseAdvice())
 }
 
 // formatAllowed formats the fraction by which the regression gate lets a metric be worse, such as "20%".
@@ -63,17 +66,18 @@ func (c Comparison) comparedMetrics() string {
 		return "no metric"
 	}
 	var ids []string
-	for _, x := range c.Changes {
-		ids = append(ids, x.ID)
+	for _, change := range c.Changes {
+		ids = append(ids, change.ID)
 	}
 	return page.JoinNames(unique(ids))
 }
 
-// describeBlindness names the metrics in which the regression gate could have missed a regression, or returns "".
+// describeBlindness names the metrics in which the regression gate was blind: they passed, but noise or the
+// CPUs could hide a regression. It returns "" if there are none.
 func (c Comparison) describeBlindness() string {
 	var items []string
-	for _, x := range c.Blind() {
-		items = append(items, withDetail(c.changeName(x), blindReason(x)))
+	for _, change := range c.Blind() {
+		items = append(items, withDetail(c.changeName(change), blindReason(change)))
 	}
 	if items == nil {
 		return ""
@@ -89,7 +93,8 @@ func (c Comparison) noiseAdvice() string {
 	return "For less noise, " + moreRuns + "."
 }
 
-// describeFailures names the candidates that fail the gate whatever their metrics, each with its reason.
+// describeFailures names the candidates that fail the gate by their verdict rather than by a change in a
+// metric, each with its reason.
 func (c Comparison) describeFailures() string {
 	var items []string
 	for _, candidate := range c.Failed() {
@@ -98,25 +103,28 @@ func (c Comparison) describeFailures() string {
 	return page.JoinNames(items)
 }
 
-// failureReason prefers a hang or an I/O error to the candidate's worst problem, which the reference may have too.
+// failureReason returns why a candidate failed. A hang or an I/O error takes precedence over the candidate's
+// worst problem, because the reference may have that problem too.
 func failureReason(c *compare.Candidate) string {
 	for _, f := range c.Findings {
-		if f.Incident != nil && (f.Incident.Kind == results.Stalled || f.Incident.Kind == results.VolumeError) {
+		if f.IsIncident(results.Stalled, results.VolumeError) {
 			return describe(runOfFinding(c, f), f).titleWithValue()
 		}
 	}
 	return candidateProblem(c)
 }
 
-// blindReason returns why the regression gate was blind in the metric of x.
-func blindReason(x results.Change) string {
-	switch {
-	case x.Outcome == results.CPUBound, x.Outcome == results.Contended, x.Detectable == nil:
-		return string(x.Outcome)
-	case x.Unit == units.Seconds:
-		return "noise hides up to " + formatChange(new(1+*x.Detectable))
+// blindReason returns why the regression gate was blind in the metric of a change.
+func blindReason(change results.Change) string {
+	if change.Outcome == results.CPUBound || change.Outcome == results.Contended || change.Detectable == nil {
+		return string(change.Outcome)
 	}
-	return "noise hides up to " + formatChange(new(1-*x.Detectable))
+	// A regression lowers a rate, but raises a time.
+	hiddenRatio := 1 - *change.Detectable
+	if change.Unit == units.Seconds {
+		hiddenRatio = 1 + *change.Detectable
+	}
+	return "noise hides up to " + formatChange(&hiddenRatio)
 }
 
 // scopeLines returns what a comparison compared, and the thresholds that a ranking could not decide.
@@ -124,12 +132,15 @@ func (c Comparison) scopeLines() (lines page.Lines) {
 	var names, undecided []string
 	for _, candidate := range c.Candidates {
 		names = append(names, withDetail(candidate.Name, units.Plural(len(candidate.Runs), "run")))
-		if ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings}); ids != "" && !candidate.Fails() {
+		ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings})
+		if ids != "" && !candidate.Fails() {
 			undecided = append(undecided, candidate.Name+": "+ids)
 		}
 	}
 	if c.Reference != "" {
-		lines.Add("Compared", fmt.Sprintf("%s of %s with %s.", c.comparedMetrics(), page.JoinNames(names[1:]), names[0]))
+		reference := names[0]
+		others := page.JoinNames(names[1:])
+		lines.Add("Compared", fmt.Sprintf("%s of %s with %s.", c.comparedMetrics(), others, reference))
 		return lines
 	}
 	lines.Add("Compared", page.JoinNames(names)+" with the thresholds, not with a baseline.")
@@ -137,12 +148,12 @@ func (c Comparison) scopeLines() (lines page.Lines) {
 	return lines
 }
 
-// baselineReason says why the comparison with a baseline did not pass, and what to do.
+// baselineReason returns why the comparison with a baseline did not pass, and what to do.
 func baselineReason(b *results.Baseline) (reason, fix string) {
 	const sameSteps = "compare two runs that completed the same steps"
 	var items []string
-	for _, x := range changesWith(b.Changes, b.Status) {
-		items = append(items, describeChange(x.Name, x))
+	for _, change := range changesWith(b.Changes, b.Status) {
+		items = append(items, describeChange(change.Name, change))
 	}
 	switch {
 	case items != nil && b.Status == results.Fail:
@@ -156,10 +167,10 @@ func baselineReason(b *results.Baseline) (reason, fix string) {
 	return "one of the two runs skipped or did not finish a step", sameSteps
 }
 
-// changesWith returns the changes that have a status at the regression gate.
+// changesWith returns the changes to which the regression gate gave a status.
 func changesWith(changes []results.Change, status results.Status) []results.Change {
-	return slices.DeleteFunc(slices.Clone(changes), func(x results.Change) bool {
-		return x.Status == nil || *x.Status != status
+	return slices.DeleteFunc(slices.Clone(changes), func(change results.Change) bool {
+		return change.Status == nil || *change.Status != status
 	})
 }
 

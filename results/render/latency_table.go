@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,44 +22,50 @@ type operation struct {
 }
 
 // operations returns a row for each operation and stream group that was measured or has a threshold.
-func (r Check) operations() (all []operation) {
-	rows := r.rowFindings()
+func (r Check) operations() (operations []operation) {
+	findings := r.rowFindings()
 	for _, d := range metrics.Definitions() {
 		if !d.Metric.Is(metrics.Operation) {
 			continue
 		}
 		readings := r.Run.Rounds.Readings(d.Metric)
 		subjects := readings.Subjects()
-		for _, f := range rows {
+		for _, f := range findings {
 			if f.Metric() == d.Metric && !slices.Contains(subjects, f.Subject) {
 				subjects = append(subjects, f.Subject)
 			}
 		}
 		for _, subject := range subjects {
 			op := operation{title: r.operationTitle(d.Metric, subject), readings: readings.Of(subject)}
-			own := func(f evaluate.Finding) bool { return f.Metric() == d.Metric && f.Subject == subject }
-			if i := slices.IndexFunc(rows, own); i >= 0 {
-				op.finding = &rows[i]
+			ofThisRow := func(f evaluate.Finding) bool { return f.Metric() == d.Metric && f.Subject == subject }
+			if i := slices.IndexFunc(findings, ofThisRow); i >= 0 {
+				op.finding = &findings[i]
 			}
-			all = append(all, op)
+			operations = append(operations, op)
 		}
 	}
-	return all
+	return operations
 }
 
-// operationTitle names an operation with its stream group. A star marks one that ran under the workload.
+// operationTitle names an operation, followed in parentheses by its stream group or by how it was measured. A
+// star marks an operation that ran under the workload.
 func (r Check) operationTitle(m metrics.Metric, subject string) string {
-	switch step := r.Run.StepOf(m); {
-	case step.Measures(metrics.Backlog), step.Measures(metrics.WriteFullStateSync):
+	step := r.Run.StepOf(m)
+	underWorkload := step.Measures(metrics.Backlog) || step.Measures(metrics.WriteFullStateSync)
+	inTestCluster := step.Load != nil
+	switch {
+	case underWorkload:
 		return withDetail(m.Title(), subject) + "*"
 	case m == metrics.LastChecksum:
-		subject = "encrypted"
-	case step.Load != nil && subject == "" && r.ranReducedLoad(step):
-		subject = "reduced load"
-	case step.Load != nil && len(step.Load.Streams) == 1:
-		subject = cmp.Or(subject, fmt.Sprint("R", step.Load.Streams[0].Replicas))
+		return withDetail(m.Title(), "encrypted")
+	case subject != "":
+		return withDetail(m.Title(), subject)
+	case inTestCluster && r.ranReducedLoad(step):
+		return withDetail(m.Title(), "reduced load")
+	case inTestCluster && len(step.Load.Streams) == 1:
+		return withDetail(m.Title(), fmt.Sprint("R", step.Load.Streams[0].Replicas))
 	}
-	return withDetail(m.Title(), subject)
+	return m.Title()
 }
 
 // ranReducedLoad reports whether the test cluster of a step ran less than the workload.
@@ -75,49 +80,73 @@ func (r Check) latencyPart() page.Part {
 		Columns:      []string{"LATENCY (ms)", "#p50", "#p99", "#p99.9", "#max", "#samples", "threshold"},
 		KeepTogether: true,
 	}
-	var lost []string
-	for _, op := range r.operations() {
-		if text := op.readings.Merged().DescribeLost(); text != "" {
-			lost = append(lost, "in "+strings.TrimSuffix(op.title, "*")+", "+text)
-		}
-		symbol, status, threshold := " ", "", ""
-		if f := op.finding; f != nil {
-			t := f.Threshold
-			symbol, status = symbols[outcomeLabel(f.Outcome)], f.Outcome.Status().String()
-			if threshold = fmt.Sprintf("%s %s", t.Stat, formatThreshold(*t)); t.BaseUnit() == units.Seconds {
-				threshold = fmt.Sprintf("%s %s %.9g", t.Stat, t.Op, t.Value*1e3)
-			}
-		}
-		row := slices.Concat([]string{symbol + " " + op.title}, percentileCells(op.readings.Percentiles()))
-		p.Rows, p.RowStatus = append(p.Rows, append(row, threshold)), append(p.RowStatus, status)
+	if r.Verdict.Has(evaluate.RulePlatform) { // no threshold was evaluated, so that column has no header
+		p.Columns[len(p.Columns)-1] = ""
 	}
-	var footnotes []string
-	if step := r.Run.StepOf(metrics.Backlog); len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+	operations := r.operations()
+	for _, op := range operations {
+		symbol := " "
+		var status, threshold string
+		if f := op.finding; f != nil {
+			symbol = symbols[outcomeLabel(f.Outcome)]
+			status = f.Outcome.Status().String()
+			threshold = latencyThresholdCell(*f.Threshold)
+		}
+		row := []string{symbol + " " + op.title}
+		row = append(row, percentileCells(op.readings.Percentiles())...)
+		row = append(row, threshold)
+		p.Rows = append(p.Rows, row)
+		p.RowStatus = append(p.RowStatus, status)
+	}
+	p.Rest = strings.Join(r.latencyFootnotes(operations), " ")
+	return p
+}
+
+// latencyThresholdCell formats a threshold, such as "p99 < 10". A time is in milliseconds without the unit,
+// like the rest of the latency table.
+func latencyThresholdCell(t profiles.Threshold) string {
+	if t.BaseUnit() == units.Seconds {
+		return fmt.Sprintf("%s %s %.9g", t.Stat, t.Op, t.Value*1e3)
+	}
+	return fmt.Sprintf("%s %s", t.Stat, formatThreshold(t))
+}
+
+// latencyFootnotes returns the sentences below the latency table.
+func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
+	ran := func(step results.Step) bool { return len(r.Run.Rounds.OfStep(step.Name)) > 0 }
+	if step := r.Run.StepOf(metrics.Backlog); ran(step) {
 		load := "the workload"
 		if step.Fraction > 0 && step.Fraction < 1 {
 			load = fmt.Sprintf("%.2g%% of the workload", 100*step.Fraction)
 		}
 		footnotes = append(footnotes, "* Under "+load+".")
 	}
-	if step := r.Run.StepOf(metrics.PublishAck); step.Load != nil && len(r.Run.Rounds.OfStep(step.Name)) > 0 {
+	if step := r.Run.StepOf(metrics.PublishAck); step.Load != nil && ran(step) {
 		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
 			formatRate(step.Load.Rate()), units.Plural(step.Load.ConsumerCount(), "consumer")))
 	}
-	if lost != nil {
-		footnotes = append(footnotes, "Counted as the slowest (>): "+strings.Join(lost, "; ")+".")
+	if lost := describeLostOperations(operations); lost != "" {
+		footnotes = append(footnotes, "Counted as the slowest (>): "+lost+".")
 	}
-	boundsPercentile := func(t profiles.Threshold) bool {
+	hasAckObjective := slices.ContainsFunc(r.Run.Thresholds, func(t profiles.Threshold) bool {
 		return t.Metric == metrics.PublishAck && t.Stat.Name != profiles.StatMax
-	}
-	if r.Run.Cluster != nil && !slices.ContainsFunc(r.Run.Thresholds, boundsPercentile) {
+	})
+	if r.Run.Cluster != nil && !hasAckObjective {
 		footnotes = append(footnotes, "To test a latency objective, add it: --threshold 'publish_ack.p99<50ms'.")
-	}
-	if r.Verdict.Has(evaluate.RulePlatform) {
-		p.Columns[len(p.Columns)-1] = ""
 	}
 	if n := r.Run.Concurrency; n > 1 {
 		footnotes = append(footnotes, fmt.Sprintf("Concurrency of fsync, lastChecksum and WriteFullState: %d.", n))
 	}
-	p.Rest = strings.Join(footnotes, " ")
-	return p
+	return footnotes
+}
+
+// describeLostOperations lists the rows in which operations failed or did not finish, or returns "".
+func describeLostOperations(operations []operation) string {
+	var items []string
+	for _, op := range operations {
+		if lost := op.readings.Merged().DescribeLost(); lost != "" {
+			items = append(items, "in "+strings.TrimSuffix(op.title, "*")+", "+lost)
+		}
+	}
+	return strings.Join(items, "; ")
 }

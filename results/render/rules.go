@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,63 +22,112 @@ var reducedLoadReasons = map[evaluate.Reason]string{
 	evaluate.LatencyMayGrow:  "the latency would miss a threshold if it grew with the load",
 }
 
-// describeRule describes the rules about the run that have no method of their own.
+// describeRule describes the finding of a rule about the run as a whole.
 func (d *description) describeRule(run *results.Run) {
 	const durableFix = "use ext4 or XFS with default mount options on a persistent block device"
-	var reason string
 	switch d.Rule {
 	case evaluate.RulePlatform:
-		d.title, d.impact, d.fix = "A verdict needs Linux", "the volume is not qualified", "run the check on Linux"
-		reason = "on " + run.Host.OS + ", storebench measures neither cold reads nor IOPS"
+		d.title = "A verdict needs Linux"
+		d.reasons = []string{"on " + run.Host.OS + ", storebench measures neither cold reads nor IOPS"}
+		d.impact = "the volume is not qualified"
+		d.fix = "run the check on Linux"
 	case evaluate.RuleDurable:
-		d.title, d.fix, reason = "The volume is not durable", durableFix, withSource(run.Volume.Durability)
+		d.title = "The volume is not durable"
+		d.reasons = []string{withSource(run.Volume.Durability)}
 		d.impact = "acknowledged messages, votes and terms can be lost on power loss or reboot"
+		d.fix = durableFix
 	case evaluate.RuleSupported:
 		why, _ := run.Volume.Unsupported()
-		d.title, d.fix, reason = "The file system is not supported for JetStream", durableFix, withSource(why)
+		d.title = "The file system is not supported for JetStream"
+		d.reasons = []string{withSource(why)}
 		d.impact = "a fault of the file system can stop the store or lose acknowledged messages"
+		d.fix = durableFix
+	case evaluate.RuleNoopSync:
+		d.describeNoopSync()
+	case evaluate.RuleSlowdown:
+		d.describeSlowdown(run)
+	case evaluate.RuleStalls:
+		d.describeRecurringStalls()
 	case evaluate.RuleSpace:
-		need := units.Size(d.Bound).Human()
-		d.title, d.fix = "The volume is too small", "use a volume with "+need+" free"
-		if d.Bound <= float64(run.Volume.SizeBytes) {
-			d.title, d.fix = "The volume has too little free space", "free up space, or "+d.fix
-		}
-		reason = fmt.Sprintf("%s is available, and the workload needs %s", units.Size(*d.Value).Human(), need)
-		d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
+		d.describeSpace(run)
 	case evaluate.RuleFileStore:
+		reason, impact, fix := describeFileStoreLimit(run.Workload, units.Size(*d.Value))
 		d.title = "The streams outgrow max_file_store"
-		reason, d.impact, d.fix = describeFileStoreLimit(run.Workload, units.Size(*d.Value))
+		d.reasons = []string{reason}
+		d.impact = impact
+		d.fix = fix
 	case evaluate.RuleFullLoad:
-		limit := evaluate.MostReducedStep(run).LimitedBy
-		d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100**d.Value, machineLimitNames[limit])
-		reason = reducedLoadReasons[d.Reason]
-		d.impact = "the volume may not keep up with the whole workload"
-		d.fix = machineLimitFixes[limit]
+		d.describeReducedLoad(run)
 	case evaluate.RuleBaseline:
-		d.title, d.impact = "The comparison with the baseline is inconclusive", "the "+targetName(run)+" may have regressed"
-		if d.Outcome == evaluate.Failed {
-			d.title, d.impact = "The "+targetName(run)+" is slower than the baseline", "it has less capacity than before"
-		}
-		reason, d.fix = baselineReason(cmp.Or(run.Baseline, &results.Baseline{}))
+		d.describeRegression(run)
 	case evaluate.RuleRecommended:
-		d.title, d.impact = "No load is recommended", "the capacity of the volume is unknown"
-		reason = "no trial passed, the trials contradict each other, or the search ended early"
+		d.title = "No load is recommended"
+		d.reasons = []string{"no trial passed, the trials contradict each other, or the search ended early"}
+		d.impact = "the capacity of the volume is unknown"
 		d.fix = "see the line on the capacity, the trials and the notes"
+	default:
+		d.reasons = []string{""} // callers rely on a first reason
 	}
-	d.reasons = []string{reason}
 }
 
+// describeSpace describes a volume with less free space than the workload needs.
+func (d *description) describeSpace(run *results.Run) {
+	available := units.Size(*d.Value).Human()
+	required := units.Size(d.Bound).Human()
+	d.title = "The volume is too small"
+	d.reasons = []string{fmt.Sprintf("%s is available, and the workload needs %s", available, required)}
+	d.impact = "JetStream rejects messages at max_file_store, which is 75% of the free space by default"
+	d.fix = "use a volume with " + required + " free"
+	fitsIfEmptied := d.Bound <= float64(run.Volume.SizeBytes)
+	if fitsIfEmptied {
+		d.title = "The volume has too little free space"
+		d.fix = "free up space, or " + d.fix
+	}
+}
+
+// describeReducedLoad describes a run in which this machine could run only a part of the workload.
+func (d *description) describeReducedLoad(run *results.Run) {
+	limit := evaluate.MostReducedStep(run).LimitedBy
+	fraction := *d.Value
+	d.title = fmt.Sprintf("Only %.2g%% of the workload ran, limited by %s", 100*fraction, machineLimitNames[limit])
+	d.reasons = []string{reducedLoadReasons[d.Reason]}
+	d.impact = "the volume may not keep up with the whole workload"
+	d.fix = machineLimitFixes[limit]
+}
+
+// describeRegression describes a comparison with the baseline that failed or is inconclusive.
+func (d *description) describeRegression(run *results.Run) {
+	if d.Outcome == evaluate.Failed {
+		d.title = "The " + targetName(run) + " is slower than the baseline"
+		d.impact = "it has less capacity than before"
+	} else {
+		d.title = "The comparison with the baseline is inconclusive"
+		d.impact = "the " + targetName(run) + " may have regressed"
+	}
+	baseline := run.Baseline
+	if baseline == nil { // in a damaged result file, a trial may have a baseline that the plan's check lacks
+		baseline = &results.Baseline{}
+	}
+	reason, fix := baselineReason(baseline)
+	d.reasons = []string{reason}
+	d.fix = fix
+}
+
+// describeNoopSync describes an fsync that does not seem to reach the storage. The meaning of Value and Bound
+// depends on the reason; see evaluate.FileSyncWithoutIO and the constants after it.
 func (d *description) describeNoopSync() {
 	d.title = "The volume may not be durable"
 	d.impact = "acknowledged messages, votes and terms may be lost on power loss"
 	d.fix = "test the volume with storebench powercut, and find out which cache acknowledges writes: " +
 		"the hypervisor's, a controller's, or one that a mount option enables"
-	withoutIO := func(what string) string {
+	withoutIO := func(syncName string) string {
 		format := "during %s the volume's device received %s"
 		if d.Missed[0].System.DownstreamRequests != nil {
 			format = "during %s the host issued %s to any disk or network"
 		}
-		return fmt.Sprintf(format, units.Plural(int64(d.Bound), what), units.Plural(int64(*d.Value), "request"))
+		syncs := units.Plural(int64(d.Bound), syncName)
+		requests := units.Plural(int64(*d.Value), "request")
+		return fmt.Sprintf(format, syncs, requests)
 	}
 	var reason string
 	switch d.Reason {
@@ -87,13 +135,17 @@ func (d *description) describeNoopSync() {
 		reason = withoutIO("fsync") + ": the file system, or a container around this process, seems to ignore them"
 		d.fix = fixes[cause.FileSystem] + ", and do not let a container suppress fsync"
 	case evaluate.DirSyncWithoutIO:
-		reason, d.fix = withoutIO("directory sync")+": directory fsync does nothing", fixes[cause.FileSystem]
+		reason = withoutIO("directory sync") + ": directory fsync does nothing"
+		d.fix = fixes[cause.FileSystem]
 	case evaluate.FileSyncTooFast:
-		reason = fmt.Sprintf("an fsync call takes %.1f µs, the cost of a system call alone: it does not wait for the disk",
-			*d.Value*1e6)
-	default:
+		fsyncMicros := *d.Value * 1e6
+		reason = fmt.Sprintf("an fsync call takes %.1f µs, the cost of a system call alone: "+
+			"it does not wait for the disk", fsyncMicros)
+	default: // evaluate.DirSyncTooFast
+		fsyncMillis := d.Bound * 1e3
+		dirSyncMicros := *d.Value * 1e6
 		reason = fmt.Sprintf("fsync p50 is %.2f ms, but a rename with a directory fsync takes only %.0f µs: "+
-			"directory fsync does nothing", d.Bound*1e3, *d.Value*1e6)
+			"directory fsync does nothing", fsyncMillis, dirSyncMicros)
 	}
 	d.reasons = []string{reason}
 }
@@ -121,15 +173,16 @@ func (d *description) describeSlowdown(run *results.Run) {
 	}
 }
 
-func (d *description) describeRecurringStalls(run *results.Run) {
+func (d *description) describeRecurringStalls() {
 	d.title = "Recurring I/O stalls"
 	d.impact = "an ack or a vote that needs the volume during a stall is delayed by up to its length"
 	d.fix = stallFix
 	period := "every " + formatLongTime(d.Stalls.Period)
-	if d.Stalls.Count == 2 { // one gap is no period
+	if d.Stalls.Count == 2 { // a single interval does not establish a period
 		period = formatLongTime(d.Stalls.Period) + " apart"
 	}
-	d.reasons = []string{fmt.Sprintf("%d stalls of about %s, %s", d.Stalls.Count, formatSeconds(d.Stalls.Length), period)}
+	length := formatSeconds(d.Stalls.Length)
+	d.reasons = []string{fmt.Sprintf("%d stalls of about %s, %s", d.Stalls.Count, length, period)}
 }
 
 // stallFix is the fix for a device that is fast between its stalls.

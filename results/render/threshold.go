@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 	"storebench/results/measure"
 )
 
-// thresholdTitle names what a threshold bounds, such as "block write, p99 (orders)".
+// thresholdTitle names the statistic and the subject of a threshold, such as "block write, p99 (orders)".
 func thresholdTitle(f evaluate.Finding) string {
 	title := f.Metric().Title()
 	if f.Threshold.Stat.Name != profiles.StatValue {
@@ -23,7 +22,8 @@ func thresholdTitle(f evaluate.Finding) string {
 	return withDetail(title, f.Subject)
 }
 
-// formatObserved formats the value of a threshold's finding; a lower bound begins with ">".
+// formatObserved formats the value of a threshold's finding. A lower bound begins with ">". The share of a
+// capacity that is a lower bound is itself an upper bound, and begins with "at most".
 func formatObserved(f evaluate.Finding) string {
 	if f.Value == nil {
 		return missing
@@ -38,7 +38,8 @@ func formatObserved(f evaluate.Finding) string {
 	return value
 }
 
-// describeObserved is formatObserved for a sentence, in which a value within the threshold cannot explain a miss.
+// describeObserved returns the observed value for use in a sentence. If only lost operations caused the miss,
+// it describes them instead, because the value would appear to pass.
 func describeObserved(f evaluate.Finding) string {
 	if missedByLoss(f) {
 		return f.Readings.Merged().DescribeLost()
@@ -48,18 +49,19 @@ func describeObserved(f evaluate.Finding) string {
 
 // missedByLoss reports whether a threshold was missed only because operations failed or did not finish.
 func missedByLoss(f evaluate.Finding) bool {
-	within := f.Threshold != nil && f.Value != nil && f.Threshold.Passes(*f.Value)
-	return within && isFault(f) && f.Readings.Merged().Lost() > 0
+	valuePasses := f.Threshold != nil && f.Value != nil && f.Threshold.Passes(*f.Value)
+	return valuePasses && isFault(f) && f.Readings.Merged().Lost() > 0
 }
 
-// formatThreshold formats the bound of a threshold, such as "< 4 s".
+// formatThreshold formats the operator and the value of a threshold, such as "< 4 s".
 func formatThreshold(t profiles.Threshold) string {
 	return fmt.Sprintf("%s %s", t.Op, formatThresholdValue(t.Metric, t.Value, t.BaseUnit()))
 }
 
-// thresholdReasons says why a threshold has its outcome.
+// thresholdReasons explains why a threshold has its outcome, the deciding reason first.
 func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
-	all, within := f.Readings.Merged(), "within the threshold, but "
+	const within = "within the threshold, but "
+	samples := f.Readings.Merged()
 	var reason string
 	switch {
 	case f.Outcome == evaluate.Skipped:
@@ -69,10 +71,12 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 	case f.Outcome == evaluate.NotMeasured:
 		reason = "no data: no round measured this metric"
 	case f.Reason == evaluate.TooFewSamples:
-		reason = fmt.Sprintf("not enough data: %v needs %s samples, got %s", f.Threshold.Stat,
-			units.Comma(measure.MinSamples(f.Threshold.Stat.Quantile)), units.Comma(all.Count()+all.Lost()))
+		needed := measure.MinSamples(f.Threshold.Stat.Quantile)
+		got := samples.Count() + samples.Lost()
+		reason = fmt.Sprintf("not enough data: %v needs %s samples, got %s",
+			f.Threshold.Stat, units.Comma(needed), units.Comma(got))
 	case f.Reason == evaluate.Unfinished:
-		reason = all.DescribeLost() + " within a timeout that is shorter than the threshold"
+		reason = samples.DescribeLost() + " within a timeout that is shorter than the threshold"
 	case f.Reason == evaluate.GeneratorLimited:
 		reason = "the load generator, not the volume, limited the rate to less than the threshold needs"
 	case f.Reason == evaluate.WarmCache:
@@ -89,18 +93,25 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 	return []string{reason}
 }
 
-// comparisonReasons describes a pass or a miss.
+// comparisonReasons returns the reasons for a threshold whose outcome follows from comparing its value.
 func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
-	t, missed := f.Threshold, len(f.Missed) > 0
-	reasons := []string{"within the threshold"}
-	if missed && t.Op.HigherIsBetter() {
-		reasons[0] = "below the threshold"
-	} else if missed {
-		reasons[0] = "above the threshold"
+	t := f.Threshold
+	missed := len(f.Missed) > 0
+	var comparison string
+	switch {
+	case !missed:
+		comparison = "within the threshold"
+	case t.Op.HigherIsBetter():
+		comparison = "below the threshold"
+	default:
+		comparison = "above the threshold"
 	}
-	if missed && len(f.Readings) > 1 && f.Uses == nil {
-		reasons[0] += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
+	isShare := f.Uses != nil
+	if missed && len(f.Readings) > 1 && !isShare {
+		comparison += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
 	}
+
+	reasons := []string{comparison}
 	if f.Reason == evaluate.RateDropped {
 		unit := t.Stat.Unit(f.Readings[0].Metric.Unit())
 		reasons = append(reasons, fmt.Sprintf("the last rounds count, since they fell from a median of %s: "+
@@ -118,38 +129,45 @@ func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
 	return reasons
 }
 
-// describeCache says why the first of the readings that had to be cold may not have been.
+// describeCache explains why the page cache may have been warm, in the first such reading. There must be one.
 func describeCache(readings measure.Readings) string {
-	c := readings.Where(func(r measure.Reading) bool { return !r.System.Cache.Cold() })[0].System.Cache
-	return cmp.Or(c.Unknown,
-		fmt.Sprintf("%s of %s pages were still cached", units.Comma(c.Resident), units.Comma(c.Pages)))
+	warm := readings.Where(func(r measure.Reading) bool { return !r.System.Cache.Cold() })
+	cache := warm[0].System.Cache
+	if cache.Unknown != "" {
+		return cache.Unknown
+	}
+	return fmt.Sprintf("%s of %s pages were still cached", units.Comma(cache.Resident), units.Comma(cache.Pages))
 }
 
-// stallReasons returns the longest stalls and their share of the time, or nil if there are none.
+// stallReasons returns one reason, with the share of the time that was stalled and the longest stalls. It
+// returns nil if there were no stalls.
 func stallReasons(readings measure.Readings) []string {
 	var longest []string
-	stalled := 0.0
+	stalledSeconds := 0.0
 	for _, s := range readings.Stalls() {
-		if stalled += s.Seconds; len(longest) < maxListed {
+		stalledSeconds += s.Seconds
+		if len(longest) < maxListed {
 			longest = append(longest, fmt.Sprintf("%.1f s at %s", s.Seconds, s.Begin.UTC().Format("15:04:05.0 UTC")))
 		}
 	}
 	if len(longest) == 0 {
 		return nil
 	}
-	share := min(1, stalled/readings.Elapsed())
+	share := min(1, stalledSeconds/readings.Elapsed())
 	return []string{fmt.Sprintf("stalled %.0f%% of the time: %s", 100*share, strings.Join(longest, ", "))}
 }
 
-// undecidedFix returns what would let a run decide a threshold, or "" if it passed or was skipped.
+// undecidedFix returns what the user can do so that a run decides the threshold of f. It returns "" if the
+// threshold passed or was skipped.
 func undecidedFix(run *results.Run, f evaluate.Finding) string {
 	lacksRounds := f.Outcome == evaluate.NotMeasured || f.Reason == evaluate.MissingRounds
+	lacksData := lacksRounds || f.Reason == evaluate.TooFewSamples
 	switch {
 	case f.Outcome == evaluate.Passed, f.Outcome == evaluate.Skipped:
 		return ""
 	case f.Reason == evaluate.Saturated:
 		return "fix the overload first"
-	case run.StoppedEarly && (lacksRounds || f.Reason == evaluate.TooFewSamples):
+	case run.StoppedEarly && lacksData:
 		return "use --fail-fast=false"
 	case f.Reason == evaluate.NoDemand:
 		return "use a profile with the workload step, and do not skip it"

@@ -18,11 +18,8 @@ func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
 
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
 func (r Check) describeVerdict() string {
-	v, subject := r.Verdict, targetName(r.Run)
-	onlyFailure := func(is func(evaluate.Finding) bool) bool {
-		other := func(f evaluate.Finding) bool { return !is(f) }
-		return v.Status == results.Fail && !slices.ContainsFunc(v.With(evaluate.Failed), other)
-	}
+	v := r.Verdict
+	subject := targetName(r.Run)
 	switch {
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
@@ -30,11 +27,11 @@ func (r Check) describeVerdict() string {
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
 		return "This " + subject + " is slower than in the baseline."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }):
+	case r.failsOnly(isCustomThreshold):
 		return fmt.Sprintf("This %s missed your threshold %s.", subject, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
 		return "This " + subject + " cannot sustain the workload."
@@ -54,18 +51,31 @@ func (r Check) describeVerdict() string {
 	return "This " + subject + " can sustain the workload."
 }
 
-// describeWarning returns the headline of a WARN, which says what clients would notice.
+// failsOnly reports whether the run failed, and every failed finding matches.
+func (r Check) failsOnly(matches func(evaluate.Finding) bool) bool {
+	if r.Verdict.Status != results.Fail {
+		return false
+	}
+	for _, f := range r.Verdict.With(evaluate.Failed) {
+		if !matches(f) {
+			return false
+		}
+	}
+	return true
+}
+
+// describeWarning returns the headline of a WARN, which states the worst effect that clients would notice.
 func (r Check) describeWarning() string {
 	subject := "This " + targetName(r.Run)
 	var pauses, slowOperations, coldStarts, custom []evaluate.Finding
 	for _, f := range r.Verdict.With(evaluate.Warned) {
 		switch {
-		case f.Rule == evaluate.RuleFileStore: // it says nothing about the speed of the volume
+		case f.Rule == evaluate.RuleFileStore: // unrelated to the speed of the volume
 		case f.AboutColdStart():
 			coldStarts = append(coldStarts, f)
-		case f.Threshold != nil && f.Threshold.Custom:
+		case isCustomThreshold(f):
 			custom = append(custom, f)
-		case f.Threshold == nil, f.AboutCapacity(), r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election:
+		case r.pausesSteadyLoad(f):
 			pauses = append(pauses, f)
 		default:
 			slowOperations = append(slowOperations, f)
@@ -90,6 +100,15 @@ func (r Check) describeWarning() string {
 	return subject + " keeps up with the workload, but this run could not rule out a warning."
 }
 
+// pausesSteadyLoad reports whether a warning predicts pauses under the workload, rather than only a slow
+// failover or restart.
+func (r Check) pausesSteadyLoad(f evaluate.Finding) bool {
+	if f.Threshold == nil || f.AboutCapacity() {
+		return true
+	}
+	return r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election
+}
+
 // describeColdStart returns how long clients would wait, for a finding that is about a cold start.
 func describeColdStart(f evaluate.Finding) string {
 	wait := formatObserved(f)
@@ -102,10 +121,10 @@ func describeColdStart(f evaluate.Finding) string {
 	return "a restarted server is unavailable for " + wait
 }
 
-// describePromise returns what the verdict claims about real servers, to follow "Expect". It returns "" unless the
-// workload and its failover ran on a safe volume, with exit code 0.
+// describePromise returns what the verdict claims about real servers, to follow "Expect". It returns ""
+// unless the workload and its failover ran on a safe volume, with exit code 0.
 func (r Check) describePromise() string {
-	ranLoad := r.Run.StepOf(metrics.Backlog).Name != "" && r.Run.StepOf(metrics.WriteFullStateSync).Name != ""
+	ranLoad := hasStep(r.Run, metrics.Backlog) && hasStep(r.Run, metrics.WriteFullStateSync)
 	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
 	if r.Verdict.Status > results.Warn || !ranLoad || unsafe {
 		return ""
@@ -116,7 +135,8 @@ func (r Check) describePromise() string {
 	}
 	text := fmt.Sprintf("no lost publishes, and acks within %g s", promise.Ack.Seconds())
 	if r.Run.Workload.Replicated() {
-		text = fmt.Sprintf("no lost publishes or leaders, acks within %g s, and failovers within %g s (streams) and %g s (consumers)",
+		text = fmt.Sprintf("no lost publishes or leaders, acks within %g s, "+
+			"and failovers within %g s (streams) and %g s (consumers)",
 			promise.Ack.Seconds(), promise.StreamFailover.Seconds(), promise.ConsumerFailover.Seconds())
 	}
 	if loosened := profiles.Loosened(r.Run.Thresholds, r.Run.Workload); loosened != nil {
@@ -128,15 +148,19 @@ func (r Check) describePromise() string {
 	return text + "."
 }
 
-// onlyLatencies reports whether the run lacks a verdict for no other reason than its operating system.
+// onlyLatencies reports whether the only finding is that the operating system is not Linux. The report then
+// shows the latencies, without notes or an explanation.
 func (r Check) onlyLatencies() bool {
 	return len(r.Verdict.Findings) == 1 && r.Verdict.Has(evaluate.RulePlatform)
 }
 
 // ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.
 func (r Check) ranWorkload() bool {
-	return r.Run.StepOf(metrics.Backlog).Name != "" || r.Run.StepOf(metrics.PublishAck).Name != ""
+	return hasStep(r.Run, metrics.Backlog) || hasStep(r.Run, metrics.PublishAck)
 }
+
+// hasStep reports whether run has a step that measures m.
+func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Name != "" }
 
 // describeUndecided lists the thresholds that were neither passed nor missed, unless the run failed anyway.
 func (r Check) describeUndecided() string {
