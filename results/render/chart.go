@@ -11,7 +11,8 @@ import (
 	"storebench/results/measure"
 )
 
-// chart is the input of charts.js. Values are in base units, and colors are the names of variables in style.css.
+// chart is the input of charts.js. Values are in base units, and colors are the names of variables in
+// style.css.
 type chart struct {
 	X      xKind      `json:"x"`
 	XLabel string     `json:"x_label"`
@@ -80,21 +81,30 @@ const paletteSize = 8
 
 func seriesColor(i int) string { return "s" + strconv.Itoa(i%paletteSize) }
 
-// add appends a point, unless it is not to the right of the last one. A y that is not finite breaks the line.
+// The significant digits of a point in the page.
+const (
+	xDigits = 9
+	yDigits = 4
+)
+
+// add appends a point. It ignores a point whose x is not finite or does not ascend. A y that is not finite
+// breaks the line.
 func (s *series) add(x, y float64) {
-	x = roundForJSON(x, 9)
-	if measure.Finite(x) == nil || len(s.X) > 0 && x <= s.X[len(s.X)-1] {
+	x = roundForJSON(x, xDigits)
+	ascends := len(s.X) == 0 || x > s.X[len(s.X)-1]
+	if measure.Finite(x) == nil || !ascends {
 		return
 	}
 	s.X = append(s.X, x)
-	s.Y = append(s.Y, measure.Finite(roundForJSON(y, 4)))
+	s.Y = append(s.Y, measure.Finite(roundForJSON(y, yDigits)))
 }
 
 // endLine keeps the next point from being connected to the last one.
 func (s *series) endLine() {
-	const gap = 1e-3
+	const gap = 1e-3 // the break is a point without a y, whose x must ascend too
 	if len(s.X) > 0 {
-		s.X = append(s.X, roundForJSON(s.X[len(s.X)-1]+gap, 9))
+		lastX := s.X[len(s.X)-1]
+		s.X = append(s.X, roundForJSON(lastX+gap, xDigits))
 		s.Y = append(s.Y, nil)
 	}
 }
@@ -105,12 +115,17 @@ func roundForJSON(x float64, digits int) float64 {
 	return rounded
 }
 
-// canShow reports whether the y axis has a position for a value.
-func (c *chart) canShow(y float64) bool { return measure.Finite(y) != nil && (y > 0 || !c.Log) }
+// canShow reports whether the y axis has a position for a value. A logarithmic axis has only positive values.
+func (c *chart) canShow(y float64) bool {
+	if measure.Finite(y) == nil {
+		return false
+	}
+	return y > 0 || !c.Log
+}
 
 // addSeries adds the series that have a point to show.
-func (c *chart) addSeries(all ...series) {
-	for _, s := range all {
+func (c *chart) addSeries(candidates ...series) {
+	for _, s := range candidates {
 		if slices.ContainsFunc(s.Y, func(y *float64) bool { return y != nil && c.canShow(*y) }) {
 			c.Series = append(c.Series, s)
 		}
@@ -119,13 +134,14 @@ func (c *chart) addSeries(all ...series) {
 
 // addLevel adds a horizontal line, unless the chart already has it.
 func (c *chart) addLevel(y float64, label, color string) {
-	level := mark{Y: roundForJSON(y, 4), Label: label, Color: color}
+	level := mark{Y: roundForJSON(y, yDigits), Label: label, Color: color}
 	if c.canShow(y) && !slices.Contains(c.Levels, level) {
 		c.Levels = append(c.Levels, level)
 	}
 }
 
-// addThresholds adds a line for each of the thresholds with an ID, such as fsync.p99. name starts its label.
+// addThresholds adds a horizontal line for each threshold with the given ID, such as fsync.p99. The label of
+// each line begins with name.
 func (c *chart) addThresholds(thresholds []profiles.Threshold, id, name string) {
 	for _, t := range thresholds {
 		if t.ID() == id {
@@ -149,12 +165,32 @@ func describeLevel(t profiles.Threshold) string {
 // maxChartRows limits the table of a chart.
 const maxChartRows = 100
 
-// table returns the data of the chart, for screen readers and browsers without JavaScript.
+// table returns the data of the chart, for screen readers and browsers without JavaScript. It has a row for
+// each x and a column for each series. With too many points, each row covers several.
 func (c *chart) table() page.Part {
 	p := page.Part{Title: c.title, Columns: []string{c.XLabel}}
-	var xs []float64
 	for _, s := range c.Series {
 		p.Columns = append(p.Columns, "#"+s.Label)
+	}
+	xs := c.distinctX()
+	pointsPerRow := len(xs)/maxChartRows + 1
+	if pointsPerRow > 1 {
+		p.Rest = "Each row has the highest values until the next row."
+	}
+	for points := range slices.Chunk(xs, pointsPerRow) {
+		from, to := points[0], points[len(points)-1]
+		row := []string{c.formatX(from)}
+		for _, s := range c.Series {
+			row = append(row, c.formatY(s.maxBetween(from, to)))
+		}
+		p.Rows = append(p.Rows, row)
+	}
+	return p
+}
+
+// distinctX returns each x at which a series has a value, in ascending order.
+func (c *chart) distinctX() (xs []float64) {
+	for _, s := range c.Series {
 		for i, x := range s.X {
 			if s.Y[i] != nil {
 				xs = append(xs, x)
@@ -162,26 +198,18 @@ func (c *chart) table() page.Part {
 		}
 	}
 	slices.Sort(xs)
-	xs = slices.Compact(xs)
-	pointsPerRow := len(xs)/maxChartRows + 1
-	if pointsPerRow > 1 {
-		p.Rest = "Each row has the highest values until the next row."
-	}
-	for points := range slices.Chunk(xs, pointsPerRow) {
-		row := []string{c.formatX(points[0])}
-		for _, s := range c.Series {
-			row = append(row, c.formatY(s.maxBetween(points[0], points[len(points)-1])))
-		}
-		p.Rows = append(p.Rows, row)
-	}
-	return p
+	return slices.Compact(xs)
 }
 
 // maxBetween returns the largest value from one x to another, inclusive, or nil if there is none.
 func (s *series) maxBetween(from, to float64) (largest *float64) {
 	first, _ := slices.BinarySearch(s.X, from)
 	for i := first; i < len(s.X) && s.X[i] <= to; i++ {
-		if y := s.Y[i]; y != nil && (largest == nil || *y > *largest) {
+		y := s.Y[i]
+		if y == nil {
+			continue
+		}
+		if largest == nil || *y > *largest {
 			largest = y
 		}
 	}
@@ -191,7 +219,8 @@ func (s *series) maxBetween(from, to float64) (largest *float64) {
 func (c *chart) formatX(x float64) string {
 	switch c.X {
 	case byPercentile:
-		return fmt.Sprintf("p%.7g", 100*(1-1/x))
+		quantile := 1 - 1/x
+		return fmt.Sprintf("p%.7g", 100*quantile)
 	case byClock:
 		return withDetail(page.Clock(c.Time.Origin.Add(units.FromSeconds(x))), formatSeconds(x))
 	case bySeconds:

@@ -16,8 +16,8 @@ import (
 	"storebench/results/measure"
 )
 
-// figures returns the figure that shows the deciding finding, and the other charts. lead is empty for a finding that
-// no figure shows, such as one about durability, so that its text comes first.
+// figures returns the lead figure, which illustrates the most severe problem right below the verdict, and the
+// other charts. lead is empty if no figure can show that problem, such as a lack of durability.
 func (r Check) figures(set *chartSet) (lead, others page.Figure) {
 	if set == nil {
 		return page.Figure{}, page.Figure{}
@@ -35,44 +35,61 @@ func (r Check) figures(set *chartSet) (lead, others page.Figure) {
 	return lead, set.add(charts...)
 }
 
-// checkCharts are the charts that can show a finding. byMetric has the time chart of each latency that has one.
+// checkCharts are the charts of a check. A chart whose metric was not measured has no series.
 type checkCharts struct {
-	axis                                            *timeAxis
-	percentiles, latency, iops, throughput, backlog *chart
-	byMetric                                        map[metrics.Metric]*chart
+	axis *timeAxis
+
+	percentiles *chart
+	latency     *chart // the main latency over time
+	detail      *chart // a second latency over time, which helps to explain the main one
+	iops        *chart
+	throughput  *chart
+	backlog     *chart
+
+	// byMetric has the chart that shows a latency over time. Several metrics may share a chart.
+	byMetric map[metrics.Metric]*chart
 }
 
-// charts returns the charts of the problems, the most important first, and then the others. showsCause reports
-// whether the first problem has a chart.
-func (r Check) charts() (charts []*chart, showsCause bool) {
+// newCharts plots the measurements of the run, without captions.
+func (r Check) newCharts() checkCharts {
 	axis := newTimeAxis(&r.Run.Recording)
 	for _, f := range r.Verdict.Findings {
 		if s := f.Slowdown; s != nil {
-			axis.events = append(axis.events, mark{X: s.At, Label: "slower from " + clockTime(r.Run, s.At), Color: "fail"})
+			label := "slower from " + clockTime(r.Run, s.At)
+			axis.events = append(axis.events, mark{X: s.At, Label: label, Color: "fail"})
 		}
 	}
-	all := checkCharts{
-		axis: axis, backlog: backlogChart(axis), byMetric: map[metrics.Metric]*chart{},
-		percentiles: r.percentileChart(), iops: r.iopsChart(axis), throughput: r.throughputChart(axis),
+	plots := checkCharts{
+		axis:        axis,
+		backlog:     backlogChart(axis),
+		percentiles: r.percentileChart(),
+		iops:        r.iopsChart(axis),
+		throughput:  r.throughputChart(axis),
+		byMetric:    map[metrics.Metric]*chart{},
 	}
-	var detail *chart
 	switch {
 	case r.Run.Cluster != nil:
-		all.latency = all.overTime(metrics.PublishAck)
-		detail = axis.serversChart(metrics.FsyncDelay)
-	case r.Run.Profile.Soak: // its steps alternate too quickly to share a line
-		all.latency = all.overTime(metrics.Fsync)
-		detail = all.overTime(metrics.BlockWrite)
+		plots.latency = plots.overTime(metrics.PublishAck)
+		plots.detail = axis.serversChart(metrics.FsyncDelay)
+	case r.Run.Profile.Soak: // the steps of a soak test alternate too quickly to share a line
+		plots.latency = plots.overTime(metrics.Fsync)
+		plots.detail = plots.overTime(metrics.BlockWrite)
 	default:
-		all.latency = axis.stepsChart()
-		detail = axis.deviceChart()
+		plots.latency = axis.stepsChart()
+		plots.detail = axis.deviceChart()
 		for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.Get, metrics.Election, metrics.PublishAck} {
-			all.byMetric[m] = all.latency
+			plots.byMetric[m] = plots.latency
 		}
 	}
+	return plots
+}
 
+// charts returns the charts of the problems, the most important first, and then the others. showsCause
+// reports whether the first problem has a chart.
+func (r Check) charts() (charts []*chart, showsCause bool) {
+	plots := r.newCharts()
 	for i, f := range r.Verdict.Problems() {
-		c := all.chartOf(f)
+		c := plots.chartOf(f)
 		if c == nil || len(c.Series) == 0 || slices.Contains(charts, c) {
 			continue
 		}
@@ -80,12 +97,12 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 		charts = append(charts, c)
 		showsCause = showsCause || i == 0
 	}
-	if saturation := r.describeSaturation(); saturation != "" && !slices.Contains(charts, all.iops) {
-		all.iops.finding = saturation
-		all.iops.status = results.Warn.String()
-		charts = append(charts, all.iops)
+	if saturation := r.describeSaturation(); saturation != "" && !slices.Contains(charts, plots.iops) {
+		plots.iops.finding = saturation
+		plots.iops.status = results.Warn.String()
+		charts = append(charts, plots.iops)
 	}
-	for _, c := range []*chart{all.percentiles, all.latency, detail, all.iops, all.throughput} {
+	for _, c := range []*chart{plots.percentiles, plots.latency, plots.detail, plots.iops, plots.throughput} {
 		if !slices.Contains(charts, c) {
 			charts = append(charts, c)
 		}
@@ -93,70 +110,80 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 	return charts, showsCause
 }
 
-// overTime returns the time chart that has a latency.
-func (all checkCharts) overTime(m metrics.Metric) *chart {
-	if all.byMetric[m] == nil {
-		all.byMetric[m] = all.axis.metricChart(m)
+// overTime returns the chart that shows the latency m over time, and creates it if there is none yet.
+func (plots checkCharts) overTime(m metrics.Metric) *chart {
+	if plots.byMetric[m] == nil {
+		plots.byMetric[m] = plots.axis.metricChart(m)
 	}
-	return all.byMetric[m]
+	return plots.byMetric[m]
 }
 
 // chartOf returns the chart that shows a problem, or nil if there is none.
-func (all checkCharts) chartOf(f evaluate.Finding) *chart {
-	switch m := f.Metric(); {
+func (plots checkCharts) chartOf(f evaluate.Finding) *chart {
+	m := f.Metric()
+	switch {
 	case f.Slowdown != nil:
-		return all.overTime(f.Slowdown.Metric)
+		return plots.overTime(f.Slowdown.Metric)
 	case f.Stalls != nil, f.Incident != nil, m == metrics.IOStall && f.Value != nil:
-		return all.latency
+		return plots.latency
 	case f.Value == nil:
 		return nil
 	case m == metrics.IOPSShare, m == metrics.WriteIOPS:
-		return all.iops
+		return plots.iops
 	case m.Is(metrics.Share), m == metrics.WriteThroughput, m == metrics.ReadThroughput:
-		return all.throughput
+		return plots.throughput
 	case m == metrics.Backlog:
-		return all.backlog
+		return plots.backlog
 	case !isLatencyThreshold(f):
 		return nil
-	case f.Threshold.Stat.Name == profiles.StatMax && all.byMetric[m] != nil:
-		return all.byMetric[m]
+	case f.Threshold.Stat.Name == profiles.StatMax && plots.byMetric[m] != nil:
+		return plots.byMetric[m]
 	}
-	return all.percentiles
+	return plots.percentiles
 }
 
-// annotate puts a problem in the caption of its chart, and draws its thresholds.
+// annotate puts a problem in the caption of its chart, and draws its thresholds and its observed value.
 func (r Check) annotate(c *chart, f evaluate.Finding) {
 	d := describe(r.Run, f)
 	c.status = f.Outcome.Status().String()
 	c.finding = d.titleWithValue()
 	if f.Cause != nil && f.Cause.Name != cause.Unknown {
-		c.evidence = capitalize(d.causeWithEvidence(2))
+		c.evidence = capitalize(d.causeWithEvidence(maxSummaryEvidence))
 	}
 	if f.Threshold == nil && len(d.reasons) > 0 {
 		c.finding += ": " + d.reasons[0]
 	}
+	if f.Slowdown != nil {
+		c.note = withPeriod(capitalize(d.impact))
+	}
+	r.addLevelsOf(c, f)
+	if x, ok := c.positionOf(f); ok && c.canShow(*f.Value) {
+		label := fmt.Sprintf("%s %s: %s", chartLabel(f.Metric()), f.Threshold.Stat, formatObserved(f))
+		c.Dots = append(c.Dots, mark{X: x, Y: *f.Value, Label: label, Color: c.status})
+	}
+}
+
+// addLevelsOf draws the horizontal lines that a problem was evaluated against. It adds none for a share,
+// whose unit is not that of its chart: addShare has already drawn those thresholds.
+func (r Check) addLevelsOf(c *chart, f evaluate.Finding) {
 	switch {
 	case f.Slowdown != nil:
-		c.note = withPeriod(capitalize(d.impact))
 		c.addLevel(f.Slowdown.Before, "p50 before: "+formatValue(f.Slowdown.Before, units.Seconds), "muted")
 		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, units.Seconds), c.status)
 	case f.Stalls != nil:
 		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), "warn")
 		c.addThresholds(r.Run.Thresholds, string(metrics.IOStall)+"."+profiles.StatMax, "one stall")
-	case f.Threshold != nil && f.Threshold.BaseUnit() == c.Unit: // the chart of a share always has its thresholds
+	case f.Threshold != nil && f.Threshold.BaseUnit() == c.Unit:
 		name := f.Metric().Title()
 		if c.X == byPercentile {
 			name = f.Threshold.Stat.String()
 		}
 		c.addThresholds(r.Run.Thresholds, f.ID(), name)
 	}
-	if x, ok := c.positionOf(f); ok && c.canShow(*f.Value) {
-		label := fmt.Sprintf("%s %s: %s", chartLabel(f.Metric()), f.Threshold.Stat, formatObserved(f))
-		c.Dots = append(c.Dots, mark{x, *f.Value, label, c.status})
-	}
 }
 
-// positionOf returns the x of the latency that a threshold was evaluated on. ok is false if that is no single point.
+// positionOf returns where on the x axis the observed latency of f belongs. ok is false if the latency is not
+// a single point of the chart, like a p99 on a time axis.
 func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
 	if !isLatencyThreshold(f) {
 		return 0, false
@@ -168,7 +195,8 @@ func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
 	if len(windows) == 0 || f.Threshold.Stat.Name != profiles.StatMax {
 		return 0, false
 	}
-	return slices.MaxFunc(windows, func(a, b measure.Window) int { return cmp.Compare(a.Max, b.Max) }).At, true
+	slowest := slices.MaxFunc(windows, func(a, b measure.Window) int { return cmp.Compare(a.Max, b.Max) })
+	return slowest.At, true
 }
 
 // backlogChart plots how far the slowest stream group was behind.
@@ -179,7 +207,7 @@ func backlogChart(axis *timeAxis) *chart {
 	return c
 }
 
-// iopsChart plots the workload's IOPS against those that the volume delivers.
+// iopsChart plots the workload's IOPS against the volume's maximum.
 func (r Check) iopsChart(axis *timeAxis) *chart {
 	c := axis.newChart("IOPS: the workload and the volume's maximum", units.PerSecond)
 	c.addSeries(
@@ -189,15 +217,16 @@ func (r Check) iopsChart(axis *timeAxis) *chart {
 	return c
 }
 
-// describeSaturation points out a device whose writes queued under a workload that needs little of its tested maximum,
-// which the shares would otherwise hide. It returns "" if the run has no problem, or another one explains the queue.
+// describeSaturation points out a device whose writes queued although the workload used only a small share of
+// the IOPS that the device had reached. The shares alone would hide this. It returns "" if there is no such
+// round, if the run has no problem, or if a missed share already explains the queue.
 func (r Check) describeSaturation() string {
 	problems := r.Verdict.Problems()
 	explained := slices.ContainsFunc(problems, func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Share) })
 	if len(problems) == 0 || explained {
 		return ""
 	}
-	tested := evaluate.CapacityOf(&r.Run.Recording, metrics.WriteIOPS).Value
+	maxIOPS := evaluate.CapacityOf(&r.Run.Recording, metrics.WriteIOPS).Value
 	for _, round := range r.Run.Rounds.Readings(metrics.Backlog).Rounds() {
 		d := round.System.Device
 		if d == nil {
@@ -205,15 +234,18 @@ func (r Check) describeSaturation() string {
 		}
 		iops := float64(d.Reads+d.Writes) / round.Elapsed
 		queued := d.Busy >= cause.DeviceSaturated && d.WriteSeconds >= cause.DeviceSlow
-		if queued && d.FlushSeconds < d.WriteSeconds/2 && iops < smallShare*tested {
+		flushesAreFaster := d.FlushSeconds < d.WriteSeconds/2
+		farBelowMax := iops < smallShare*maxIOPS
+		if queued && flushesAreFaster && farBelowMax {
 			return fmt.Sprintf("Under the workload, the device was %.0f%% busy at %s IOPS, although it had reached %s: "+
-				"a burst credit may have run out", 100*d.Busy, formatCount(iops), formatCount(tested))
+				"a burst credit may have run out", 100*d.Busy, formatCount(iops), formatCount(maxIOPS))
 		}
 	}
 	return ""
 }
 
-// throughputChart plots the workload's throughput against that which the volume delivers.
+// throughputChart plots the workload's throughput against the volume's maximum. It draws the thresholds of
+// the throughput share with the worse outcome.
 func (r Check) throughputChart(axis *timeAxis) *chart {
 	c := axis.newChart("Throughput: the workload and the volume's maximum", units.BytesPerSecond)
 	c.addSeries(
@@ -232,10 +264,12 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 	return c
 }
 
-// smallShare is a share that is far from the volume's maximum, and would be lost at the bottom of a linear axis.
+// smallShare is a share that is far from the volume's maximum, and would be lost at the bottom of a linear
+// axis.
 const smallShare = 0.1
 
-// addShare draws the capacities and the demand of a share, and the demand at which it would reach each threshold.
+// addShare draws the capacities and the demand of a share, and the demand at which it would reach each
+// threshold.
 func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) string) {
 	if r.Verdict.Demand == nil {
 		return
@@ -248,28 +282,19 @@ func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) st
 	for _, u := range uses {
 		demand += u.Demand
 		highest = max(highest, u.Capacity.Value)
-		value := format(u.Capacity.Value)
-		if u.Capacity.AtLeast {
-			value = "at least " + value
-		}
-		switch u.Capacity.Metric {
-		case metrics.ReadThroughput:
-			c.addLevel(u.Capacity.Value, "volume's max, reads: "+value, seriesColor(3))
-		case metrics.BlockLoad:
-			c.addLevel(u.Capacity.Value, "one stream's max, reads: "+value, seriesColor(3))
-		default:
-			c.addLevel(u.Capacity.Value, "volume's max, writes: "+value, seriesColor(2))
-		}
+		c.addCapacity(u.Capacity, format)
 	}
 	share := evaluate.TotalShare(uses)
 	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, units.Ratio)), "ink")
 	for _, t := range r.Run.Thresholds {
 		if t.Metric == metric {
-			c.addLevel(demand*t.Value/share, describeLevel(t), string(t.Level))
+			demandAtThreshold := demand * t.Value / share
+			c.addLevel(demandAtThreshold, describeLevel(t), string(t.Level))
 		}
 	}
 	for _, s := range c.Series { // a burst may be far above the capacity
-		highest = max(highest, *s.maxBetween(math.Inf(-1), math.Inf(1)))
+		peak := s.maxBetween(math.Inf(-1), math.Inf(1))
+		highest = max(highest, *peak)
 	}
 	c.Log = demand < smallShare*highest
 	c.note = "The workload's need is the mean of its writes plus reads at the full message rate. " +
@@ -279,7 +304,24 @@ func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) st
 	}
 }
 
-// marginsPart has a bar for each threshold, the worst first. It shows the findings that are a single value.
+// addCapacity draws a measured capacity as a horizontal line, in the color of the series that measured it.
+func (c *chart) addCapacity(measured evaluate.Capacity, format func(float64) string) {
+	value := format(measured.Value)
+	if measured.AtLeast {
+		value = "at least " + value
+	}
+	switch measured.Metric {
+	case metrics.ReadThroughput:
+		c.addLevel(measured.Value, "volume's max, reads: "+value, seriesColor(3))
+	case metrics.BlockLoad:
+		c.addLevel(measured.Value, "one stream's max, reads: "+value, seriesColor(3))
+	default:
+		c.addLevel(measured.Value, "volume's max, writes: "+value, seriesColor(2))
+	}
+}
+
+// marginsPart returns a bar for the margin to each threshold, the worst first. It is the lead figure for a
+// problem that is a single value, and so has no chart.
 func (r Check) marginsPart() page.Part {
 	p := page.Part{
 		Title: "Margin to each threshold", Columns: []string{"metric", "#result", "#threshold"}, KeepTogether: true,
@@ -301,7 +343,8 @@ func (r Check) marginsPart() page.Part {
 			margin = 0 // as for a count that must be 0
 		}
 		if known || isFault(f) {
-			add(f.Outcome, margin, withDetail(thresholdTitle(f), r.titleDetail(f)), formatObserved(f), formatThreshold(*f.Threshold))
+			title := withDetail(thresholdTitle(f), r.titleDetail(f))
+			add(f.Outcome, margin, title, formatObserved(f), formatThreshold(*f.Threshold))
 		}
 	}
 	return p

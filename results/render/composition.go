@@ -12,8 +12,9 @@ import (
 	"storebench/results/measure"
 )
 
-// composition breaks the peak memory of a step's servers down into factors. Each column is a server in the
-// round in which its memory was highest. It has no parts if the server returned no heap profile.
+// composition breaks the peak memory of a step's servers down into factors. Each column is the reading of one
+// server in the round in which its memory was highest. A column has no factors if its server returned no heap
+// profile.
 type composition struct {
 	title   string
 	columns measure.Readings
@@ -34,13 +35,15 @@ func (c composition) rows() (rows []compositionRow) {
 	for i, column := range c.columns {
 		remainder.mib[i] = wholeMiB(*column.Value)
 		for _, factor := range column.Parts {
-			name, mib := factorName(factor), wholeMiB(factor.Bytes)
+			mib := wholeMiB(factor.Bytes)
 			if mib == 0 {
 				continue
 			}
+			name := factorName(factor)
 			row := slices.IndexFunc(rows, func(r compositionRow) bool { return r.name == name })
 			if row < 0 {
-				row, rows = len(rows), append(rows, compositionRow{name, make([]int64, len(c.columns))})
+				row = len(rows)
+				rows = append(rows, compositionRow{name, make([]int64, len(c.columns))})
 			}
 			rows[row].mib[i] += mib
 			remainder.mib[i] -= mib
@@ -71,8 +74,8 @@ func compositionParts(rec *results.Recording, figures *chartSet) (parts []page.P
 	return parts
 }
 
-// part renders the composition as a table with a total row, and each server's memory over time as a
-// chart or else a sparkline.
+// part returns the composition as a table with a total row. It shows each server's memory over time as a
+// chart, or as a sparkline in a format without charts.
 func (c composition) part(figures *chartSet) page.Part {
 	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Rest: compositionLegend}
 	totals := []string{"Total"}
@@ -81,7 +84,7 @@ func (c composition) part(figures *chartSet) page.Part {
 		p.Columns = append(p.Columns, "#"+column.Subject)
 		totals = append(totals, units.Comma(wholeMiB(*column.Value)))
 		switch {
-		case column.Series == nil:
+		case column.Series == nil: // no samples over time
 		case figures == nil:
 			p.Lines.Add(column.Subject, sparkline(column))
 		default:
@@ -99,7 +102,8 @@ func (c composition) part(figures *chartSet) page.Part {
 		}
 		p.Rows = append(p.Rows, cells)
 	}
-	p.Rows, p.Figure = append(p.Rows, totals), figures.add(charts...)
+	p.Rows = append(p.Rows, totals)
+	p.Figure = figures.add(charts...)
 	return p
 }
 
@@ -111,17 +115,22 @@ const compositionLegend = "Each column is that server's highest resident memory 
 // sparkline draws the time series of a round, scaled from zero to its maximum.
 func sparkline(round measure.Reading) string {
 	const maxWidth = 30
-	series := round.Series.Within(round.Elapsed)
-	if len(series) == 0 || slices.Max(series) <= 0 {
+	samples := round.Series.Within(round.Elapsed)
+	if len(samples) == 0 || slices.Max(samples) <= 0 {
 		return ""
 	}
-	peak, levels := slices.Max(series), []rune("▁▂▃▄▅▆▇█")
+	peak := slices.Max(samples)
+	bars := []rune("▁▂▃▄▅▆▇█")
+	samplesPerBar := (len(samples) + maxWidth - 1) / maxWidth // rounded up
 	var line []rune
-	for values := range slices.Chunk(series, (len(series)+maxWidth-1)/maxWidth) {
-		level := int(slices.Max(values) / peak * float64(len(levels)))
-		line = append(line, levels[min(max(level, 0), len(levels)-1)])
+	for values := range slices.Chunk(samples, samplesPerBar) {
+		height := int(slices.Max(values) / peak * float64(len(bars)))
+		height = max(height, 0)
+		height = min(height, len(bars)-1)
+		line = append(line, bars[height])
 	}
-	return string(line) + " over " + formatSeconds(round.Series.Interval*float64(len(series)))
+	seconds := round.Series.Interval * float64(len(samples))
+	return string(line) + " over " + formatSeconds(seconds)
 }
 
 // stackChart stacks the largest factors from the bottom up, and the remainder on top.
@@ -135,13 +144,15 @@ func stackChart(round measure.Reading) *chart {
 	addArea := func(label string, values []float64) {
 		s := series{Label: label, Color: seriesColor(len(c.Series))}
 		for i, value := range values {
-			s.add(float64(i)*round.Series.Interval-round.Series.Before, max(0, value))
+			sinceRoundStart := float64(i)*round.Series.Interval - round.Series.Before
+			s.add(sinceRoundStart, max(0, value))
 		}
 		c.addSeries(s)
 	}
 	remainder := slices.Clone(round.Series.Values)
 	for _, p := range round.Parts {
-		if len(p.Values) == len(remainder) && len(c.Series) < maxFactors {
+		hasAllSamples := len(p.Values) == len(remainder)
+		if hasAllSamples && len(c.Series) < maxFactors {
 			addArea(factorName(p), p.Values)
 			for i, value := range p.Values {
 				remainder[i] -= value

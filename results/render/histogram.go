@@ -21,64 +21,90 @@ type histogram struct {
 
 // histograms draws the latency distribution of each cell of t.
 func (r Bench) histograms(t capacity.Table) string {
-	var all []histogram
+	var histograms []histogram
 	for _, row := range t.Rows {
 		var settings []string
 		for _, cell := range axisCells(columnAxes(t), row) {
 			settings = append(settings, fmt.Sprintf("%5s", cell))
 		}
-		all = append(all, histogram{strings.Join(settings, " "), r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged()})
+		latencies := r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged()
+		histograms = append(histograms, histogram{strings.Join(settings, " "), latencies})
 	}
-	return drawHistograms(all)
+	return drawHistograms(histograms)
 }
 
 // histogramPart draws the distribution of each row of the latency table.
 func (r Check) histogramPart() page.Part {
-	var all []histogram
+	var histograms []histogram
 	for _, op := range r.operations() {
-		all = append(all, histogram{escape.Terminal(op.title), op.readings.Merged()})
+		histograms = append(histograms, histogram{escape.Terminal(op.title), op.readings.Merged()})
 	}
-	return page.Part{Title: "Latency histograms", Code: drawHistograms(all)}
+	return page.Part{Title: "Latency histograms", Code: drawHistograms(histograms)}
 }
 
-// drawHistograms draws the completed operations of each distribution as one line of bars, on a shared logarithmic
-// axis. A bar's height is relative to the largest bucket of its line. It returns "" if nothing completed.
-func drawHistograms(all []histogram) string {
+// drawHistograms draws the completed operations of each distribution as one line of bars, on a shared
+// logarithmic axis. A bar's height is relative to the largest bucket of its line. It returns "" if nothing
+// completed.
+//
+//	      fsync │    ▂█▃▁          │
+//	block write │ ▁█▅▂    ▁        │
+//	             0.1   1     10 ms
+func drawHistograms(histograms []histogram) string {
 	const (
-		margin       = 10 // columns for the indent, the frame and the unit
-		maxWidth     = 60
-		minPerDecade = 6 // columns for a label
+		margin              = 10 // columns for the indent, the frame and the unit
+		maxWidth            = 60
+		minBucketsPerDecade = 6 // each bucket is one column, and a label needs this many
 	)
-	all = slices.DeleteFunc(all, func(h histogram) bool { return h.Count() == 0 })
-	if len(all) == 0 {
+	histograms = slices.DeleteFunc(histograms, func(h histogram) bool { return h.Count() == 0 })
+	if len(histograms) == 0 {
 		return ""
 	}
-	decadeOf := func(seconds float64) int { return int(math.Floor(math.Log10(max(seconds, 1e-6)))) }
-	low, high := math.MaxInt, math.MinInt // in powers of ten
 	nameWidth := 0
-	for _, h := range all {
-		low = min(low, decadeOf(h.Min()))
-		high = max(high, decadeOf(h.Max())+1)
+	for _, h := range histograms {
 		nameWidth = max(nameWidth, len(h.name))
 	}
-	high = max(high, low+1) // a corrupt file may have a minimum above its maximum
+	low, high := decadeRange(histograms)
 	width := min(maxWidth, screenColumns-margin-nameWidth)
-	perDecade := max(minPerDecade, width/(high-low))
+	bucketsPerDecade := max(minBucketsPerDecade, width/(high-low))
 
 	var out strings.Builder
-	for _, h := range all {
-		var row page.StripRow
-		above := h.Count()
-		for bucket := 1; bucket <= perDecade*(high-low); bucket++ {
-			remaining := h.CountAbove(math.Pow(10, float64(low)+float64(bucket)/float64(perDecade)))
-			row.Counts = append(row.Counts, above-remaining)
-			above = remaining
-		}
+	for _, h := range histograms {
+		row := page.StripRow{Counts: h.bucketCounts(low, high, bucketsPerDecade)}
 		fmt.Fprintf(&out, "%*s │%s│\n", nameWidth, h.name, row.Bar())
 	}
 	out.WriteString(strings.Repeat(" ", nameWidth+2))
 	for exponent := low; exponent < high; exponent++ {
-		fmt.Fprintf(&out, "%-*s ", perDecade-1, units.Number(math.Pow10(exponent+3)))
+		millis := math.Pow10(exponent + 3)
+		fmt.Fprintf(&out, "%-*s ", bucketsPerDecade-1, units.Number(millis))
 	}
 	return strings.TrimRight(out.String(), " ") + " ms"
+}
+
+// decadeRange returns the exponents of an axis from 10^low to 10^high seconds that covers all latencies. The
+// axis starts at 1 µs or later, and spans at least one decade.
+func decadeRange(histograms []histogram) (low, high int) {
+	const minSeconds = 1e-6
+	exponentOf := func(seconds float64) int {
+		seconds = max(seconds, minSeconds)
+		return int(math.Floor(math.Log10(seconds)))
+	}
+	low, high = math.MaxInt, math.MinInt
+	for _, h := range histograms {
+		low = min(low, exponentOf(h.Min()))
+		high = max(high, exponentOf(h.Max())+1)
+	}
+	high = max(high, low+1) // a corrupt file may have a minimum above its maximum
+	return low, high
+}
+
+// bucketCounts counts the operations in logarithmic buckets from 10^low to 10^high seconds.
+func (h histogram) bucketCounts(low, high, bucketsPerDecade int) (counts []int64) {
+	aboveStart := h.Count()
+	for bucket := 1; bucket <= bucketsPerDecade*(high-low); bucket++ {
+		endExponent := float64(low) + float64(bucket)/float64(bucketsPerDecade)
+		aboveEnd := h.CountAbove(math.Pow(10, endExponent))
+		counts = append(counts, aboveStart-aboveEnd)
+		aboveStart = aboveEnd
+	}
+	return counts
 }

@@ -14,13 +14,14 @@ import (
 // pointsPerDecade is the resolution of a percentile curve.
 const pointsPerDecade = 10
 
-// newPercentileChart returns an empty chart of latency against 1/(1-q), whose logarithmic axis spreads out the tail.
+// newPercentileChart returns an empty chart of latency by percentile. The x of quantile q is 1/(1-q), so p50
+// is at 2, p90 at 10 and p99 at 100. The logarithmic axis thus spreads out the tail.
 func newPercentileChart(title string) *chart {
 	return &chart{X: byPercentile, XLabel: "percentile", Unit: units.Seconds, Log: true, Tall: true, title: title}
 }
 
-// percentileCurve plots the latency that one in x operations exceeds, up to the maximum at x = the sample count.
-// As in the tables, lost operations count as the slowest, with the longest known latency.
+// percentileCurve plots the latency that one in x operations exceeds, up to the maximum at x = the sample
+// count. As in the tables, lost operations count as the slowest, with the longest known latency.
 func percentileCurve(label, color string, d *measure.Distribution) series {
 	s := series{Label: label, Color: color}
 	if d.Lost() > 0 {
@@ -38,51 +39,69 @@ func percentileCurve(label, color string, d *measure.Distribution) series {
 	return s
 }
 
+// sampleCount returns the number of operations, including lost ones. It is at least 1.
 func sampleCount(d *measure.Distribution) float64 { return float64(max(1, d.Count()+d.Lost())) }
 
-// percentileChart plots the operations of the latency table with their thresholds, and any other latency that missed
-// one. The stream groups share a curve, except that the group with the worst miss stands for its metric.
+// percentileChart plots a curve for each operation of the latency table, and for any other latency that has a
+// problem. A curve pools all stream groups, unless its metric has a problem: it then shows only the group
+// with the most severe one.
 func (r Check) percentileChart() *chart {
 	c := newPercentileChart("Latency by percentile")
 	c.note = "Each curve ends at its maximum. A triangle is a threshold: the curve of its color must pass below it."
-	// The samples of the stall probe are weighted by their duration, so its percentiles are not those of operations.
+	// The samples of the stall probe are weighted by their duration, so its percentiles are not those of
+	// operations.
 	problems := slices.DeleteFunc(r.Verdict.Problems(), func(f evaluate.Finding) bool {
 		return !isLatencyThreshold(f) || f.Metric() == metrics.IOStall
 	})
 	for _, m := range r.Run.Rounds.Metrics() {
-		i := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return f.Metric() == m })
-		if i < 0 && !m.Is(metrics.Operation) {
+		worst := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return f.Metric() == m })
+		hasProblem := worst >= 0
+		if !hasProblem && !m.Is(metrics.Operation) {
 			continue
 		}
 		readings := r.Run.Rounds.Readings(m)
 		label := chartLabel(m)
-		if i >= 0 {
-			readings = readings.Of(problems[i].Subject)
-			label = withDetail(label, problems[i].Subject)
+		minSamples := int64(2) // a single sample makes no curve, and is plotted only if it is a problem
+		if hasProblem {
+			subject := problems[worst].Subject
+			readings = readings.Of(subject)
+			label = withDetail(label, subject)
+			minSamples = 1
 		}
-		d := readings.Merged()
-		if samples := d.AtLeast().Count(); samples == 0 || samples == 1 && i < 0 { // one sample is no curve
+		latencies := readings.Merged()
+		if latencies.AtLeast().Count() < minSamples {
 			continue
 		}
-		curve := percentileCurve(label, seriesColor(len(c.Series)), d)
+		curve := percentileCurve(label, seriesColor(len(c.Series)), latencies)
 		switch {
-		case i >= 0:
+		case hasProblem:
 			curve.Style = boldLine
 		case len(problems) > 0:
 			curve.Style = faintLine
 		}
 		c.addSeries(curve)
-		for _, t := range r.Run.Thresholds {
-			if x, ok := percentileOf(t.Stat, d); ok && t.Metric == m && c.canShow(t.Value) {
-				text := m.Title() + " " + t.Stat.String() + " " + describeLevel(t)
-				c.Targets = append(c.Targets, mark{x, t.Value, text, curve.Color})
-			}
-		}
+		c.addTargets(r.Run.Thresholds, m, latencies, curve.Color)
 	}
 	return c
 }
 
-// percentileOf returns the x of a statistic on the curve of d. ok is false if the statistic is no point of a curve.
+// addTargets marks the thresholds on m at their percentiles, in the color of the curve of latencies.
+func (c *chart) addTargets(
+	thresholds []profiles.Threshold, m metrics.Metric, latencies *measure.Distribution, color string,
+) {
+	for _, t := range thresholds {
+		if t.Metric != m || !c.canShow(t.Value) {
+			continue
+		}
+		if x, ok := percentileOf(t.Stat, latencies); ok {
+			label := m.Title() + " " + t.Stat.String() + " " + describeLevel(t)
+			c.Targets = append(c.Targets, mark{X: x, Y: t.Value, Label: label, Color: color})
+		}
+	}
+}
+
+// percentileOf returns the x of a statistic on the curve of d. ok is false for a statistic that is not on the
+// curve, such as a rate.
 func percentileOf(stat profiles.Stat, d *measure.Distribution) (x float64, ok bool) {
 	switch stat.Name {
 	case profiles.StatMax:

@@ -40,10 +40,11 @@ type shade struct {
 const (
 	// windowsPerRun is the resolution of a time chart.
 	windowsPerRun = 200
-	// maxStepSpans is the most steps that a chart can tell apart. A soak test repeats its steps more often.
+	// maxStepSpans is the most steps that a chart labels. With more, as in a soak test, it labels none.
 	maxStepSpans = 200
 )
 
+// newTimeAxis returns an axis that covers the whole recording, with its steps, stalls and incidents.
 func newTimeAxis(rec *results.Recording) *timeAxis {
 	a := &timeAxis{Origin: rec.Started.UTC(), To: max(1, rec.Since(rec.Ended)), rec: rec}
 	for _, r := range rec.Rounds {
@@ -65,14 +66,16 @@ func (a *timeAxis) newChart(title string, unit units.Unit) *chart {
 func (a *timeAxis) window() float64 { return (a.To - a.From) / windowsPerRun }
 
 func newSpan(from, seconds float64, label string) span {
-	return span{roundForJSON(from, 7), roundForJSON(from+seconds, 7), label}
+	const digits = 7
+	return span{From: roundForJSON(from, digits), To: roundForJSON(from+seconds, digits), Label: label}
 }
 
 func (a *timeAxis) spanOf(r measure.Round) span {
 	return newSpan(a.rec.Since(r.Start), r.Elapsed, r.Step)
 }
 
-// stepRounds returns the rounds in order of time, without those of the canary, which runs alongside them.
+// stepRounds returns the rounds in order of time. It leaves out the rounds of the canary (the stall probe),
+// which runs alongside the steps.
 func (a *timeAxis) stepRounds() measure.Rounds {
 	rounds := slices.DeleteFunc(slices.Clone(a.rec.Rounds), func(r measure.Round) bool {
 		return len(r.Measurements) == 1 && r.Measurements[0].Metric == metrics.IOStall
@@ -89,7 +92,9 @@ func (a *timeAxis) addSteps() {
 		switch {
 		case last >= 0 && a.Steps[last].Label == s.Label:
 			a.Steps[last].To = max(a.Steps[last].To, s.To)
-		case last < 0 || s.From > a.Steps[last].From: // the totals of a running cluster start with its workload
+		case last < 0 || s.From > a.Steps[last].From:
+			// Of steps that start together, only the first gets a span. The round with the totals of a
+			// running cluster starts together with its workload.
 			a.Steps = append(a.Steps, s)
 		}
 	}
@@ -98,25 +103,30 @@ func (a *timeAxis) addSteps() {
 	}
 }
 
-// addStalls shades the I/O stalls that the verdict counts. Other long operations get another color, because they
-// may have queued on a volume that kept working.
+// addStalls shades the I/O stalls that the verdict counts. Other long operations get another color, because
+// they may have queued on a volume that kept working.
 func (a *timeAxis) addStalls() {
 	var stalls []span
 	for _, s := range a.rec.Rounds.Readings(metrics.IOStall).Stalls() {
 		stalls = append(stalls, newSpan(a.rec.Since(s.Begin), s.Seconds, formatSeconds(s.Seconds)))
 	}
 	waits := slices.DeleteFunc(a.longOperations(), func(wait span) bool {
-		return slices.ContainsFunc(stalls, func(stall span) bool {
-			overlap := min(wait.To, stall.To) - max(wait.From, stall.From)
-			return overlap > (wait.To-wait.From)/2
-		})
+		return slices.ContainsFunc(stalls, wait.mostlyWithin)
 	})
 	a.addShade("an operation took "+formatSeconds(measure.StallSeconds)+" or more", "wait", waits...)
 	a.addShade(units.Plural(len(stalls), "I/O stall"), "stall", stalls...)
 }
 
-// longOperations returns when operations of at least measure.StallSeconds were in flight. A round lists only its
-// longest stalls, which may all be the same one, so the time slices supply the others.
+// mostlyWithin reports whether other covers more than half of s.
+func (s span) mostlyWithin(other span) bool {
+	overlap := min(s.To, other.To) - max(s.From, other.From)
+	return overlap > (s.To-s.From)/2
+}
+
+// longOperations returns the spans in which an operation of at least measure.StallSeconds was in flight.
+//
+// A round records the exact times of only its longest operations, and all of these may have waited for the
+// same stall. The time slices reveal the other stalls, though less precisely.
 func (a *timeAxis) longOperations() []span {
 	var spans []span
 	for _, r := range a.rec.Rounds {
@@ -125,12 +135,14 @@ func (a *timeAxis) longOperations() []span {
 			if m.Latency == nil || !m.Metric.Is(metrics.Operation) {
 				continue
 			}
-			for _, s := range m.Latency.Stalls {
-				spans = append(spans, newSpan(start+s.At-s.Seconds, s.Seconds, ""))
+			for _, stall := range m.Latency.Stalls {
+				end := start + stall.At
+				spans = append(spans, newSpan(end-stall.Seconds, stall.Seconds, ""))
 			}
-			for _, s := range m.Latency.Slices() {
-				if s.Max >= measure.StallSeconds {
-					spans = append(spans, newSpan(start+s.Start+s.Width/2-s.Max, s.Max, ""))
+			for _, slice := range m.Latency.Slices() {
+				if slice.Max >= measure.StallSeconds {
+					end := start + slice.Start + slice.Width/2 // assumed to be the middle of the slice
+					spans = append(spans, newSpan(end-slice.Max, slice.Max, ""))
 				}
 			}
 		}
@@ -153,7 +165,7 @@ func mergeSpans(spans []span) (merged []span) {
 
 func (a *timeAxis) addShade(label, color string, spans ...span) {
 	if len(spans) > 0 {
-		a.Shades = append(a.Shades, shade{label, color, spans})
+		a.Shades = append(a.Shades, shade{Label: label, Color: color, Spans: spans})
 	}
 }
 
@@ -163,7 +175,8 @@ func (a *timeAxis) addIncidents() {
 	for _, same := range results.GroupBy(a.rec.Incidents, kindOf) {
 		in := same[0]
 		at := a.rec.Since(in.At)
-		if in.Kind == results.OutOfTime || in.Kind == results.Aborted || at < a.From {
+		onlyShortenedStep := in.Kind == results.OutOfTime || in.Kind == results.Aborted
+		if onlyShortenedStep || at < a.From {
 			continue
 		}
 		a.To = max(a.To, at)
@@ -176,8 +189,8 @@ func (a *timeAxis) addIncidents() {
 	}
 }
 
-// addHang shades the time before a hang was detected. The round that hung has no result, so the hang began at
-// some time after the last round that has one.
+// addHang shades the time in which a hang may have begun: from the end of the last round with a result until
+// the hang was detected. The round that hung has no result, so the exact time is unknown.
 func (a *timeAxis) addHang(detected float64, step string) {
 	from := a.From
 	for _, r := range a.rec.Rounds {

@@ -12,7 +12,8 @@ import (
 	"storebench/results/measure"
 )
 
-// latencyChart plots p50, p99 and max over time, beside the stall probe. The elements of lines are not connected.
+// latencyChart plots p50, p99 and max over time, with the latency of the stall probe. Each element of lines
+// is drawn as a separate segment, not connected to the others.
 func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart {
 	c := a.newChart(title, units.Seconds)
 	c.Log = true
@@ -39,20 +40,22 @@ func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart 
 	return c
 }
 
-// splitAtGaps returns the windows of each line, split where nothing was measured for a tenth of the run. A line across
-// such a gap would look like a gradual change.
-func (a *timeAxis) splitAtGaps(lines []measure.Readings) (parts [][]measure.Window) {
+// splitAtGaps returns the windows of each line, split where nothing was measured for a tenth of the run. A
+// line across such a gap would look like a gradual change.
+func (a *timeAxis) splitAtGaps(lines []measure.Readings) (segments [][]measure.Window) {
+	maxGap := (a.To - a.From) / 10
 	for _, readings := range lines {
-		previous := math.Inf(-1)
+		previous := math.Inf(-1) // so that each line starts a segment
 		for _, w := range readings.Windows(a.Origin, a.window()) {
-			if w.At-previous > (a.To-a.From)/10 {
-				parts = append(parts, nil)
+			if w.At-previous > maxGap {
+				segments = append(segments, nil)
 			}
-			parts[len(parts)-1] = append(parts[len(parts)-1], w)
+			last := len(segments) - 1
+			segments[last] = append(segments[last], w)
 			previous = w.At
 		}
 	}
-	return parts
+	return segments
 }
 
 // maxSeries plots the max latency of readings.
@@ -73,7 +76,8 @@ func (a *timeAxis) metricChart(m metrics.Metric) *chart {
 	return a.latencyChart("Latency of "+chartLabel(m)+" over time", readings)
 }
 
-// stepsChart plots the main latency of whichever step was running, which is its first in the order of a report.
+// stepsChart plots the main latency of whichever step was running. A step's main latency is its first in the
+// order of a report. The line breaks where the metric changes.
 func (a *timeAxis) stepsChart() *chart {
 	var lines []measure.Readings
 	var previous metrics.Metric
@@ -89,20 +93,26 @@ func (a *timeAxis) stepsChart() *chart {
 			lines = append(lines, nil)
 		}
 		previous = m
-		lines[len(lines)-1] = append(lines[len(lines)-1], round.Readings(m)...)
+		last := len(lines) - 1
+		lines[last] = append(lines[last], round.Readings(m)...)
 		if m == metrics.BlockWrite || m == metrics.PublishAck {
 			names = append(names, fmt.Sprintf("%s in step %s", m.Title(), r.Step))
 		}
 	}
 	c := a.latencyChart("Latency over time", lines...)
 	c.addSeries(a.maxSeries("get, max", seriesColor(2), a.rec.Rounds.Readings(metrics.Get)))
-	c.note = withDetail("Each step shows the latency of its own operation", strings.Join(unique(names), ", ")) + ". " + c.note
+	examples := strings.Join(unique(names), ", ")
+	c.note = withDetail("Each step shows the latency of its own operation", examples) + ". " + c.note
 	return c
 }
 
-// measuresSingleOperations reports whether m times single operations, rather than a whole event such as the start of a cluster.
+// measuresSingleOperations reports whether m is the latency of single operations, rather than the duration of
+// a whole event such as the start of a cluster.
 func measuresSingleOperations(m metrics.Metric) bool {
-	return m == metrics.Election || m.Is(metrics.Histogram) && !m.Is(metrics.Elapsed)
+	if m == metrics.Election { // marked as Elapsed, but each Raft group contributes a sample
+		return true
+	}
+	return m.Is(metrics.Histogram) && !m.Is(metrics.Elapsed)
 }
 
 // serversChart plots the max of a latency for each server.
@@ -115,20 +125,21 @@ func (a *timeAxis) serversChart(m metrics.Metric) *chart {
 	return c
 }
 
-// deviceChart plots the device's latency by type of request, which tells slow reads from slow writes and flushes.
+// deviceChart plots the device's latency by type of request, to distinguish slow reads, writes and flushes.
 func (a *timeAxis) deviceChart() *chart {
 	c := a.newChart("Device latency by type of request", units.Seconds)
 	c.Log = true
 	c.note = "The mean of each round, as in iostat's w_await, r_await and f_await. An fsync waits for the flush. " +
 		"The steps write-iops and throughput fill the queue on purpose."
-	for i, request := range []struct {
+	requests := []struct {
 		name    string
 		latency func(*measure.Device) float64
 	}{
 		{"write", func(d *measure.Device) float64 { return d.WriteSeconds }},
 		{"read", func(d *measure.Device) float64 { return d.ReadSeconds }},
 		{"flush", func(d *measure.Device) float64 { return d.FlushSeconds }},
-	} {
+	}
+	for i, request := range requests {
 		s := series{Label: request.name, Color: seriesColor(i), Style: boldLine}
 		for _, r := range a.stepRounds() {
 			if d := r.System.Device; d != nil && request.latency(d) > 0 {
@@ -142,7 +153,8 @@ func (a *timeAxis) deviceChart() *chart {
 	return c
 }
 
-// sampledSeries plots the samples behind the values of a metric. combine reduces those of one window to a point.
+// sampledSeries plots the samples that a metric took during its rounds. combine reduces the samples of one
+// window to a point.
 func (a *timeAxis) sampledSeries(label, color string, m metrics.Metric, combine func([]float64) float64) series {
 	type sample struct{ at, value float64 }
 	var samples []sample
@@ -151,11 +163,13 @@ func (a *timeAxis) sampledSeries(label, color string, m metrics.Metric, combine 
 			continue
 		}
 		for i, value := range r.Series.Values {
-			samples = append(samples, sample{a.rec.Since(r.Start) + (float64(i)+0.5)*r.Series.Interval, value})
+			middleOfInterval := a.rec.Since(r.Start) + (float64(i)+0.5)*r.Series.Interval
+			samples = append(samples, sample{at: middleOfInterval, value: value})
 		}
 	}
 	s := series{Label: label, Color: color}
-	for _, window := range results.GroupBy(samples, func(s sample) float64 { return math.Floor(s.at / a.window()) }) {
+	windowIndex := func(s sample) float64 { return math.Floor(s.at / a.window()) }
+	for _, window := range results.GroupBy(samples, windowIndex) {
 		var values []float64
 		for _, sample := range window {
 			values = append(values, sample.value)
@@ -170,7 +184,8 @@ func (a *timeAxis) roundSeries(label, color string, m metrics.Metric) series {
 	s := series{Label: label, Color: color, Style: pointsOnly}
 	for _, r := range a.rec.Rounds.Readings(m) {
 		if r.Value != nil {
-			s.add(a.rec.Since(r.Start)+r.Elapsed/2, *r.Value)
+			middleOfRound := a.rec.Since(r.Start) + r.Elapsed/2
+			s.add(middleOfRound, *r.Value)
 		}
 	}
 	return s

@@ -26,7 +26,7 @@ var timelineColumns = []struct {
 	{"block write max", metrics.BlockWrite, 1},
 }
 
-// clockTime returns the time of day at some seconds into a run.
+// clockTime returns the time of day in UTC at some seconds into a run.
 func clockTime(run *results.Run, seconds float64) string {
 	return page.Clock(run.Started.Add(units.FromSeconds(seconds)).UTC())
 }
@@ -41,10 +41,12 @@ func (r Check) timelinePart() page.Part {
 	addRow := func(name string, rounds measure.Rounds) {
 		row := []string{name}
 		for _, c := range timelineColumns {
-			x, atLeast := rounds.Readings(c.metric).Merged().QuantileOfAll(c.quantile)
-			if row = append(row, formatValue(x, units.Seconds)); atLeast {
-				row[len(row)-1] = "> " + row[len(row)-1]
+			seconds, atLeast := rounds.Readings(c.metric).Merged().QuantileOfAll(c.quantile)
+			cell := formatValue(seconds, units.Seconds)
+			if atLeast {
+				cell = "> " + cell
 			}
+			row = append(row, cell)
 		}
 		var stalled string
 		if share := evaluate.StalledShare(rounds); share > 0 {
