@@ -41,35 +41,45 @@ func (r Bench) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, format == "text") })
 }
 
-// page has a table per probe, and the conclusions. These come first, except on a terminal, where they stay
-// next to the prompt.
+// page lays out a table for each probe, and the conclusions. The conclusions come first, except on a
+// terminal, where they come last so that they are next to the prompt.
 func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 	p := page.Page{Command: r.Volume.Path, Lines: r.header()}
 	if figures != nil {
 		title := page.Line{Name: "Benchmark", Value: "Latency distributions of nats-server's storage operations"}
 		p.Lines = slices.Insert(p.Lines, 0, title)
 	}
-	if o.Detail != Brief || !terminal {
-		for _, t := range r.tables {
-			part := benchTable(t)
-			part.Figure = figures.add(r.charts(t)...)
-			if o.Histogram {
-				part.Code = r.histograms(t)
-			}
-			p.Parts = append(p.Parts, part)
-		}
-		p.Parts = append(p.Parts, compositionParts(&r.Recording, figures)...)
-		for _, t := range r.tables {
-			p.Parts = append(p.Parts, folded(r.otherMeasurements(t))...)
-		}
+	brief := terminal && o.Detail == Brief
+	if !brief {
+		p.Parts = r.resultParts(figures, o)
 	}
-	conclusions, notes := page.BulletList("Conclusions", r.conclusions()...), page.BulletList("Notes", r.notes()...)
+	conclusions := page.BulletList("Conclusions", r.conclusions()...)
+	notes := page.BulletList("Notes", r.notes()...)
 	if terminal {
 		p.Parts = append(p.Parts, notes, conclusions)
 	} else {
 		p.Parts = slices.Insert(p.Parts, 0, conclusions, notes)
 	}
 	return p
+}
+
+// resultParts returns the latency table of each probe with its charts, and then the other measurements.
+func (r Bench) resultParts(figures *chartSet, o Options) (parts []page.Part) {
+	for _, t := range r.tables {
+		part := benchTable(t)
+		if figures != nil {
+			part.Figure = figures.add(r.charts(t)...)
+		}
+		if o.Histogram {
+			part.Code = r.histograms(t)
+		}
+		parts = append(parts, part)
+	}
+	parts = append(parts, compositionParts(&r.Recording, figures)...)
+	for _, t := range r.tables {
+		parts = append(parts, folded(r.otherMeasurements(t))...)
+	}
+	return parts
 }
 
 // cell returns the cell that a step measured, or the zero value.
@@ -85,7 +95,8 @@ func (r Bench) header() (lines page.Lines) {
 	lines.Add("Volume", volumeLine(r.Volume, r.Volume.Durability.State))
 	lines.Add("Server", fmt.Sprintf("nats-server %s, sync_interval=%s, %s",
 		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, units.Plural(r.Host.CPUs, "CPU")))
-	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Concurrency == 0 }) { // it runs the workload
+	runsWorkload := func(c results.Cell) bool { return c.Concurrency == 0 }
+	if slices.ContainsFunc(r.Cells, runsWorkload) {
 		lines = append(lines, workloadLines(r.Workload)...)
 	}
 	if len(r.Steps) > 0 {
@@ -110,7 +121,7 @@ func (r Bench) notes() []string {
 		case results.Aborted:
 			add(in.Step + ": operations timed out; values marked > are lower bounds")
 		default:
-			add(strings.TrimPrefix(in.Step+": "+in.Detail, ": "))
+			add(withSubject(in.Step, in.Detail))
 		}
 	}
 	warm := func(r measure.Round) bool { return !r.System.Cache.Cold() }
@@ -126,17 +137,23 @@ func (r Bench) notes() []string {
 			}
 		}
 	}
-	return unique(append(notes, stepNotes(&r.Recording, func(step string) string { return r.cell(step).Probe })...))
+	probeOf := func(step string) string { return r.cell(step).Probe }
+	notes = append(notes, stepNotes(&r.Recording, probeOf)...)
+	return unique(notes)
 }
 
-// conclusions returns what a benchmark shows, and last, if it compared semaphore sizes, whether to keep the default.
+// conclusions returns what a benchmark shows. If it compared semaphore sizes, the last sentence recommends a
+// value for max_concurrent_io.
 func (r Bench) conclusions() []string {
 	sentences := []string{r.cpuConclusion(), r.semaphoreConclusion()}
-	if capacity.MostAffected(r.tables) != nil {
+	comparedSemaphores := capacity.MostAffected(r.tables) != nil
+	if comparedSemaphores {
 		size := capacity.RecommendedSemaphore(r.tables)
+		defaultSize := capacity.RecommendedSemaphore(nil)
 		advice := fmt.Sprintf("Set `max_concurrent_io: %d`.", size)
-		if size == capacity.RecommendedSemaphore(nil) {
-			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: %d`.", size)
+		if size == defaultSize {
+			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: "+
+				"`max_concurrent_io: %d`.", size)
 		}
 		sentences = append(sentences, advice)
 	}
@@ -146,44 +163,46 @@ func (r Bench) conclusions() []string {
 // semaphoreConclusion states whether the size of the I/O semaphore mattered. If so, the largest effect is
 // the evidence.
 func (r Bench) semaphoreConclusion() string {
-	e := capacity.MostAffected(r.tables)
-	if e == nil {
+	effect := capacity.MostAffected(r.tables)
+	if effect == nil {
 		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Semaphore > 0 }) {
 			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
 		}
 		return ""
 	}
-	t := r.tables[slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == e.Small.Probe })]
+	i := slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == effect.Small.Probe })
+	t := r.tables[i]
 	mean := func(row capacity.Row) string {
 		if row.Mean == nil || row.Latency.Incomplete > 0 {
 			return fmt.Sprint("unknown (timeouts) with ", row.Semaphore)
 		}
 		return fmt.Sprintf("%s ms with %d", formatMillis(*row.Mean), row.Semaphore)
 	}
-	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, e.Small, "semaphore"))
-	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(e.Small), mean(e.Large))
+	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
+	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(effect.Small), mean(effect.Large))
 	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
 	switch {
-	case e.Small.Latency.Count == 0:
+	case effect.Small.Latency.Count == 0:
 		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
-	case e.Outcome == capacity.SemaphoreInconclusive:
+	case effect.Outcome == capacity.SemaphoreInconclusive:
 		return inconclusive + evidence + ", but the rounds show no repeated wait for the semaphore. " +
 			"More `--rounds` may decide it."
-	case e.Outcome == capacity.SemaphoreMatters:
+	case effect.Outcome == capacity.SemaphoreMatters:
 		return "The I/O semaphore size matters: " + evidence + "."
 	}
 	return fmt.Sprintf("The I/O semaphore size did not matter %s. Rows may differ, "+
 		"but not by enough to delay Raft: no mean latency is both %d× as long and %.0f ms longer with %d than with %d.",
 		r.semaphoreLoads(), capacity.MinSemaphoreFactor, 1e3*capacity.MinSemaphoreDelay,
-		e.Small.Semaphore, e.Large.Semaphore)
+		effect.Small.Semaphore, effect.Large.Semaphore)
 }
 
-// semaphoreLoads names the loads of the cells that use the I/O semaphore, such as "at concurrency 1, 8 and 64".
+// semaphoreLoads names the loads of the cells that use the I/O semaphore, such as
+// "at concurrency 1, 8 and 64".
 func (r Bench) semaphoreLoads() string {
 	var levels, loads []string
 	for _, c := range r.Cells {
 		switch {
-		case c.Semaphore == 0:
+		case c.Semaphore == 0: // the probe does not use the semaphore
 		case c.Concurrency == 0:
 			loads = append(loads, "under the workload")
 		default:
@@ -226,9 +245,17 @@ type cellJSON struct {
 func (r Bench) summary() any {
 	byMetric := map[metrics.Metric][]cellJSON{}
 	for _, t := range r.tables {
-		for _, c := range t.Rows {
-			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUShare, c.CPUBound()}
-			byMetric[t.Metric] = append(byMetric[t.Metric], cell)
+		for _, row := range t.Rows {
+			byMetric[t.Metric] = append(byMetric[t.Metric], cellJSON{
+				Probe:         row.Probe,
+				Settings:      row.Settings,
+				Percentiles:   row.Latency,
+				Mean:          row.Mean,
+				Rate:          row.Rate,
+				SemaphoreWait: row.SemaphoreWait,
+				CPUShare:      row.CPUShare,
+				CPUBound:      row.CPUBound(),
+			})
 		}
 	}
 	var semaphore *capacity.SemaphoreOutcome
@@ -236,8 +263,11 @@ func (r Bench) summary() any {
 		semaphore = &e.Outcome
 	}
 	return map[string]any{
-		"volume": r.Volume.Path, "metrics": byMetric, "io_semaphore": semaphore,
+		"volume":            r.Volume.Path,
+		"metrics":           byMetric,
+		"io_semaphore":      semaphore,
 		"max_concurrent_io": capacity.RecommendedSemaphore(r.tables),
-		"conclusions":       r.conclusions(), "notes": r.notes(),
+		"conclusions":       r.conclusions(),
+		"notes":             r.notes(),
 	}
 }

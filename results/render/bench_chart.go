@@ -9,8 +9,10 @@ import (
 	"storebench/results/capacity"
 )
 
-// dashPatterns tell lines of the same color apart.
+// dashPatterns distinguish lines of the same color. The first is a solid line.
 var dashPatterns = [][]int{nil, {9, 5}, {2, 4}, {12, 4, 2, 4}, {5, 9}}
+
+func dashPattern(i int) []int { return dashPatterns[i%len(dashPatterns)] }
 
 // charts plots the latency distributions and the rates of the cells of t.
 func (r Bench) charts(t capacity.Table) (charts []*chart) {
@@ -24,25 +26,31 @@ func (r Bench) charts(t capacity.Table) (charts []*chart) {
 	if !measuresSingleOperations(t.Metric) { // a round is one event, which has no rate
 		return charts
 	}
-	if len(r.Cells) == 1 { // the rounds of several cells alternate
+	if len(r.Cells) == 1 { // with several cells, the rounds alternate, and a line over time would mix them
 		charts = append(charts, newTimeAxis(&r.Recording).metricChart(t.Metric))
 	}
-	if i := slices.IndexFunc(axes, func(a axis) bool { return a.number != nil && a.varies(t) }); i >= 0 {
-		return append(charts, rateChart(t, axes[i]))
+	for _, a := range axes {
+		if a.number != nil && a.varies(t) {
+			return append(charts, rateChart(t, a))
+		}
 	}
 	return append(charts, roundRatesChart(t))
 }
 
-// cellCurves returns the percentile curves of rows, with a color per concurrency and a dash pattern per semaphore size.
+// cellCurves returns the percentile curves of rows. With several concurrencies, each has a color, and each
+// semaphore size has a dash pattern, of which the last is solid. With one concurrency, each semaphore size
+// has a color.
 func (r Bench) cellCurves(t capacity.Table, rows []capacity.Row) (curves []series) {
-	groups := results.GroupBy(rows, func(row capacity.Row) int { return row.Concurrency })
-	for i, group := range groups {
-		for k, row := range group {
+	byConcurrency := results.GroupBy(rows, func(row capacity.Row) int { return row.Concurrency })
+	for concurrencyIndex, group := range byConcurrency {
+		for semaphoreIndex, row := range group {
 			label := cmp.Or(cellName(t, row, "size", "cipher"), benchTitle(t))
-			curve := percentileCurve(label, seriesColor(k), r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged())
-			if len(groups) > 1 {
-				curve.Color = seriesColor(i)
-				curve.Dash = dashPatterns[(len(group)-1-k)%len(dashPatterns)]
+			latencies := r.Rounds.OfStep(row.Step).Readings(t.Metric).Merged()
+			curve := percentileCurve(label, seriesColor(semaphoreIndex), latencies)
+			if len(byConcurrency) > 1 {
+				indexFromEnd := len(group) - 1 - semaphoreIndex
+				curve.Color = seriesColor(concurrencyIndex)
+				curve.Dash = dashPattern(indexFromEnd)
 			}
 			curves = append(curves, curve)
 		}
@@ -55,7 +63,8 @@ func rateChart(t capacity.Table, x axis) *chart {
 	c := &chart{X: byLoad, XLabel: x.name, Unit: units.PerSecond, title: benchTitle(t) + ": ops/s by " + x.name}
 	lineName := func(row capacity.Row) string { return cmp.Or(cellName(t, row, x.name), "ops/s") }
 	for i, rows := range results.GroupBy(t.Rows, lineName) {
-		s := series{Label: lineName(rows[0]), Color: seriesColor(i), Dash: dashPatterns[i/paletteSize%len(dashPatterns)]}
+		// The dash pattern changes each time that the colors repeat.
+		s := series{Label: lineName(rows[0]), Color: seriesColor(i), Dash: dashPattern(i / paletteSize)}
 		slices.SortFunc(rows, func(a, b capacity.Row) int { return x.number(a.Settings) - x.number(b.Settings) })
 		for _, row := range rows {
 			if row.Rate != nil {

@@ -14,18 +14,26 @@ import (
 	"storebench/results/capacity"
 )
 
-// axis is one of the settings of a cell.
+// axis is a setting that a benchmark can vary, such as the concurrency. A cell is one combination of
+// settings.
 type axis struct {
 	name   string
 	text   func(results.Settings) string // "" if the setting does not affect the probe
 	number func(results.Settings) int    // nil for a setting that no chart has on its x axis
 }
 
+// numericAxis returns the axis of an integer setting, which is 0 if it does not affect the probe.
 func numericAxis(name string, number func(results.Settings) int) axis {
-	text := func(s results.Settings) string { return strings.TrimPrefix(strconv.Itoa(number(s)), "0") }
-	return axis{name, text, number}
+	text := func(s results.Settings) string {
+		if number(s) == 0 {
+			return ""
+		}
+		return strconv.Itoa(number(s))
+	}
+	return axis{name: name, text: text, number: number}
 }
 
+// axes are all settings, in the order of their columns.
 var axes = []axis{
 	numericAxis("concurrency", func(s results.Settings) int { return s.Concurrency }),
 	{name: "size", text: func(s results.Settings) string {
@@ -45,11 +53,21 @@ func (a axis) varies(t capacity.Table) bool {
 	})
 }
 
-// columnAxes returns the axes that are columns of t: those that vary, concurrency and the semaphore.
-func columnAxes(t capacity.Table) []axis {
-	return slices.DeleteFunc(slices.Clone(axes), func(a axis) bool {
-		return a.text(t.Rows[0].Settings) == "" || a.number == nil && !a.varies(t)
-	})
+// appliesTo reports whether the setting affects the probe of t.
+func (a axis) appliesTo(t capacity.Table) bool { return a.text(t.Rows[0].Settings) != "" }
+
+// needsColumn reports whether the setting gets a column in t rather than a place in the title. The numeric
+// settings, concurrency and semaphore, get a column even if they do not vary.
+func (a axis) needsColumn(t capacity.Table) bool { return a.number != nil || a.varies(t) }
+
+// columnAxes returns the axes that are columns of t.
+func columnAxes(t capacity.Table) (columns []axis) {
+	for _, a := range axes {
+		if a.appliesTo(t) && a.needsColumn(t) {
+			columns = append(columns, a)
+		}
+	}
+	return columns
 }
 
 func axisHeaders(columns []axis) (headers []string) {
@@ -66,8 +84,8 @@ func axisCells(columns []axis, row capacity.Row) (cells []string) {
 	return cells
 }
 
-// cellName returns the settings in which a row differs from the others, such as "concurrency 4, semaphore 16",
-// except for the named ones.
+// cellName names a row by the settings that vary in t, such as "concurrency 4, semaphore 16". It leaves out
+// the axes named in except.
 func cellName(t capacity.Table, row capacity.Row, except ...string) string {
 	var values []string
 	for _, a := range axes {
@@ -86,25 +104,28 @@ func benchTitle(t capacity.Table) string {
 	return t.Metric.Title()
 }
 
-// benchTable returns a table with one row per cell. Its title has the settings that they share.
+// benchTable returns a table with one row per cell. The settings that have no column are in its title.
 func benchTable(t capacity.Table) page.Part {
 	var shared []string
 	for _, a := range axes {
-		if value := a.text(t.Rows[0].Settings); value != "" && a.number == nil && !a.varies(t) {
-			shared = append(shared, a.name+" "+value)
+		if a.appliesTo(t) && !a.needsColumn(t) {
+			shared = append(shared, a.name+" "+a.text(t.Rows[0].Settings))
 		}
 	}
 	if t.Metric == metrics.LastChecksum {
 		shared = append(shared, "cold cache")
 	}
 	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
-	columns, hasSemaphore := columnAxes(t), t.Rows[0].Semaphore > 0
-	if p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean"); hasSemaphore {
+	columns := columnAxes(t)
+	p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean")
+	hasSemaphore := t.Rows[0].Semaphore > 0
+	if hasSemaphore {
 		p.Columns = append(p.Columns, "#wait")
 	}
 	p.Columns = append(p.Columns, "#CPU")
 	for _, r := range t.Rows {
-		row := append(axisCells(columns, r), percentileCells(r.Latency)[:4]...)
+		latency := formatPercentiles(r.Latency)
+		row := append(axisCells(columns, r), latency.p50, latency.p99, latency.p999, latency.max)
 		row = append(row, rateCell(r), formatOptionalMillis(r.Mean))
 		if hasSemaphore {
 			row = append(row, formatOptionalMillis(r.SemaphoreWait))
@@ -114,12 +135,13 @@ func benchTable(t capacity.Table) page.Part {
 	return p
 }
 
-// cpuCell formats the share of its CPUs that a cell used, with a star if they were its limit.
+// cpuCell formats the share of its CPUs that a cell used, with a star if the cell was CPU-bound.
 func cpuCell(r capacity.Row) string {
 	if r.CPUShare == nil {
 		return missing
 	}
-	text := fmt.Sprintf("%.0f%%", math.Floor(100**r.CPUShare))
+	share := *r.CPUShare
+	text := fmt.Sprintf("%.0f%%", math.Floor(100*share))
 	if r.CPUBound() {
 		return "*" + text
 	}

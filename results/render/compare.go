@@ -36,7 +36,7 @@ func (c Comparison) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, func(*chartSet) page.Page { return c.page() })
 }
 
-// GroupingWarnings describes the runs that compare.ByVolume left out or could not tell apart.
+// GroupingWarnings describes the runs that compare.ByVolume left out or could not distinguish.
 func GroupingWarnings(how compare.Grouping) (warnings []string) {
 	for _, files := range how.Duplicates {
 		warnings = append(warnings, fmt.Sprintf("%s was left out: it is the same run as %s", files[0], files[1]))
@@ -65,8 +65,9 @@ var metricColumns = []struct {
 func (c Comparison) writeText(w io.Writer, o Options) error {
 	p := c.page()
 	scope := c.scopeLines()
-	body := func(*chartSet) page.Page { return page.Page{Lines: p.Lines[1+len(scope):], Parts: p.Parts} }
-	if err := writePage(w, "text", o, body); err != nil {
+	conclusion := page.Page{Status: p.Status, Lines: p.Lines[:1]}
+	body := page.Page{Lines: p.Lines[1+len(scope):], Parts: p.Parts}
+	if err := writePage(w, "text", o, func(*chartSet) page.Page { return body }); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(w, "\n"); err != nil {
@@ -75,14 +76,15 @@ func (c Comparison) writeText(w io.Writer, o Options) error {
 	if err := (page.Page{Lines: scope}).Text(w); err != nil {
 		return err
 	}
-	return page.Page{Status: p.Status, Lines: p.Lines[:1]}.Text(w)
+	return conclusion.Text(w)
 }
 
 // page lays out a comparison. Its first line is the conclusion, and scopeLines follow.
 func (c Comparison) page() page.Page {
 	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Result", Value: c.conclusion()}}}
 	if c.Status != nil {
-		p.Status, p.Lines[0].Name = c.Status.String(), strings.ToUpper(c.Status.String())
+		p.Status = c.Status.String()
+		p.Lines[0].Name = statusLabel(*c.Status)
 	}
 	p.Lines = append(p.Lines, c.scopeLines()...)
 	runs := c.Candidates[0].Runs
@@ -108,15 +110,15 @@ func (c Comparison) page() page.Page {
 }
 
 // describeChange returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)".
-func describeChange(name string, x results.Change) string {
-	before, now := formatMedians(x)
-	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatChange(x.Ratio))
+func describeChange(name string, change results.Change) string {
+	before, now := formatMedians(change)
+	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatChange(change.Ratio))
 }
 
-func formatMedians(x results.Change) (before, now string) {
-	metric, _, _ := strings.Cut(x.ID, ".")
-	format := func(s results.Sample) string { return formatMetric(metrics.Metric(metric), s.Median, x.Unit) }
-	return format(x.Base), format(x.New)
+func formatMedians(change results.Change) (before, now string) {
+	metric, _, _ := strings.Cut(change.ID, ".")
+	format := func(s results.Sample) string { return formatMetric(metrics.Metric(metric), s.Median, change.Unit) }
+	return format(change.Base), format(change.New)
 }
 
 // warnings lists the caveats of a comparison.
@@ -151,16 +153,27 @@ func (c Comparison) candidateTable() page.Part {
 		Title: "Candidates", Columns: []string{"candidate", "durability", "verdict", "#headroom"}, KeepTogether: true,
 	}
 	for _, candidate := range c.Candidates {
-		durability, status, bar := missing, "", math.NaN()
+		durability := missing
+		var status string
 		if candidate.Verdict != nil {
-			durability, status = candidate.Durability.Label(), candidate.Verdict.String()
+			durability = candidate.Durability.Label()
+			status = candidate.Verdict.String()
 		}
+		headroom := math.NaN()
 		if candidate.Headroom != nil {
-			bar = candidate.Headroom.Ratio
+			headroom = candidate.Headroom.Ratio
 		}
-		p.Rows = append(p.Rows, []string{candidate.Name, durability, formatVerdict(candidate), formatHeadroom(candidate)})
-		p.RowStatus, p.Headroom = append(p.RowStatus, status), append(p.Headroom, bar)
+		row := []string{candidate.Name, durability, formatVerdict(candidate), formatHeadroom(candidate)}
+		p.Rows = append(p.Rows, row)
+		p.RowStatus = append(p.RowStatus, status)
+		p.Headroom = append(p.Headroom, headroom)
 	}
+	c.addLatencyColumns(&p)
+	return p
+}
+
+// addLatencyColumns adds the p99 of each of metricColumns that any candidate measured to the candidate table.
+func (c Comparison) addLatencyColumns(p *page.Part) {
 	var titles []string
 	var footnote string
 	for _, column := range metricColumns {
@@ -168,12 +181,15 @@ func (c Comparison) candidateTable() page.Part {
 		if !slices.ContainsFunc(c.Candidates, measured) {
 			continue
 		}
-		p.Columns, titles = append(p.Columns, "#"+column.header), append(titles, column.id.Title())
+		p.Columns = append(p.Columns, "#"+column.header)
+		titles = append(titles, column.id.Title())
 		for i, candidate := range c.Candidates {
-			m := candidate.Metrics[column.id]
-			cell := percentileCells(m)[1]
-			if m.P99 == nil && m.Max != nil {
-				cell, footnote = percentileCells(m)[3]+"*", "; * the max, since p99 needs 100 samples"
+			latency := candidate.Metrics[column.id]
+			text := formatPercentiles(latency)
+			cell := text.p99
+			if latency.P99 == nil && latency.Max != nil {
+				cell = text.max + "*"
+				footnote = "; * the max, since p99 needs 100 samples"
 			}
 			p.Rows[i] = append(p.Rows[i], cell)
 		}
@@ -181,14 +197,13 @@ func (c Comparison) candidateTable() page.Part {
 	if len(titles) > 0 {
 		p.Rest = "p99 in ms: " + strings.Join(titles, ", ") + footnote
 	}
-	return p
 }
 
 func formatVerdict(c *compare.Candidate) string {
 	if c.Verdict == nil {
 		return "NO RESULT"
 	}
-	return strings.ToUpper(c.Verdict.String())
+	return statusLabel(*c.Verdict)
 }
 
 func formatHeadroom(c *compare.Candidate) string {
@@ -198,13 +213,23 @@ func formatHeadroom(c *compare.Candidate) string {
 	return formatFactor(c.Headroom.Ratio)
 }
 
-// runOfFinding returns the run that a finding of a candidate is about. Only thresholds are about all of its runs.
+// runOfFinding returns the run that a finding of a candidate is about. A threshold is evaluated on the merged
+// runs. Any other finding belongs to the first run that has it.
 func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
-	same := func(other evaluate.Finding) bool {
-		return other.ID() == f.ID() && (f.Incident == nil || other.Incident != nil && *other.Incident == *f.Incident)
+	if f.Threshold != nil {
+		return c.Merged
+	}
+	sameFinding := func(other evaluate.Finding) bool {
+		if other.ID() != f.ID() {
+			return false
+		}
+		if f.Incident == nil {
+			return true
+		}
+		return other.Incident != nil && *other.Incident == *f.Incident
 	}
 	for _, s := range c.Runs {
-		if f.Threshold == nil && slices.ContainsFunc(evaluate.Run(s.Run).Findings, same) {
+		if slices.ContainsFunc(evaluate.Run(s.Run).Findings, sameFinding) {
 			return s.Run
 		}
 	}
@@ -214,19 +239,11 @@ func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
 // candidateProblem returns why a candidate did not pass; empty if it did.
 func candidateProblem(c *compare.Candidate) string {
 	var reasons []string
-	switch f := c.Problem; {
+	switch {
 	case c.Verdict != nil && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
-	case f != nil && f.AboutDurability():
-		reasons = append(reasons, describe(runOfFinding(c, *f), *f).reasons[0])
-	case f != nil:
-		d := describe(runOfFinding(c, *f), *f)
-		if reasons = append(reasons, d.titleWithValue()); f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
-			reasons[0] += " is inconclusive"
-		}
-		if d.cause != "" {
-			reasons = append(reasons, "cause: "+d.cause)
-		}
+	case c.Problem != nil:
+		reasons = append(reasons, describeCandidateFinding(c, *c.Problem))
 	case c.Verdict != nil && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
 	}
@@ -245,6 +262,19 @@ func candidateProblem(c *compare.Candidate) string {
 	return strings.Join(reasons, "; ")
 }
 
+// describeCandidateFinding returns a short text on a problem of a candidate, with its cause.
+func describeCandidateFinding(c *compare.Candidate, f evaluate.Finding) string {
+	d := describe(runOfFinding(c, f), f)
+	if f.AboutDurability() {
+		return d.reasons[0]
+	}
+	text := d.titleWithValue()
+	if f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
+		text += " is inconclusive"
+	}
+	return text + withPrefix("; cause: ", d.cause)
+}
+
 // changeTable returns a row per change, with the medians before and after, and one per failed candidate.
 func (c Comparison) changeTable() page.Part {
 	p := page.Part{
@@ -252,22 +282,26 @@ func (c Comparison) changeTable() page.Part {
 		Columns:      []string{"metric", "#" + c.Reference, "#new", "#change", "#noise", "outcome"},
 		KeepTogether: true,
 	}
-	for _, x := range c.Changes {
-		outcome, status := string(x.Outcome), ""
-		if x.Status != nil {
-			status = x.Status.String()
+	for _, change := range c.Changes {
+		var status string
+		if change.Status != nil {
+			status = change.Status.String()
 		}
+		outcome := string(change.Outcome)
 		if status == results.Fail.String() {
 			outcome = "regression"
 		}
-		before, now := formatMedians(x)
-		p.Rows = append(p.Rows, []string{c.changeName(x), before, now, formatChange(x.Ratio), formatNoise(x), outcome})
+		before, now := formatMedians(change)
+		row := []string{c.changeName(change), before, now, formatChange(change.Ratio), formatNoise(change), outcome}
+		p.Rows = append(p.Rows, row)
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	for _, candidate := range c.Failed() {
 		name := c.changeName(results.Change{Candidate: candidate.Name, Name: "verdict"})
 		status := results.Fail.String()
-		p.Rows = append(p.Rows, []string{name, formatVerdict(c.Candidates[0]), formatVerdict(candidate), missing, missing, status})
+		reference := c.Candidates[0]
+		row := []string{name, formatVerdict(reference), formatVerdict(candidate), missing, missing, status}
+		p.Rows = append(p.Rows, row)
 		p.RowStatus = append(p.RowStatus, status)
 	}
 	p.Rest = "noise: the changes that the variation within these runs can explain"
@@ -275,23 +309,26 @@ func (c Comparison) changeTable() page.Part {
 }
 
 // formatNoise formats the range of changes that are within the noise, such as "-9% to +10%".
-func formatNoise(x results.Change) string {
-	if x.Detectable == nil {
+func formatNoise(change results.Change) string {
+	if change.Detectable == nil {
 		return missing
 	}
-	factor := 1 + *x.Detectable
-	if x.Unit != units.Seconds { // a rate, of which Detectable is a decrease
-		factor = 1 / (1 - *x.Detectable)
+	// Detectable is a change for the worse: an increase of a time, or a decrease of a rate. The range extends
+	// by the same factor in both directions.
+	highRatio := 1 + *change.Detectable
+	if change.Unit != units.Seconds {
+		highRatio = 1 / (1 - *change.Detectable)
 	}
-	return formatChange(new(1/factor)) + " to " + formatChange(&factor)
+	lowRatio := 1 / highRatio
+	return formatChange(&lowRatio) + " to " + formatChange(&highRatio)
 }
 
-// changeName names the metric of a change, and its candidate if several were tested.
-func (c Comparison) changeName(x results.Change) string {
+// changeName names the metric of a change, and its candidate if several were compared with the reference.
+func (c Comparison) changeName(change results.Change) string {
 	if len(c.Candidates) > 2 {
-		return x.Candidate + ": " + x.Name
+		return change.Candidate + ": " + change.Name
 	}
-	return x.Name
+	return change.Name
 }
 
 // runTable lists the runs behind each candidate.
@@ -320,7 +357,8 @@ func (c Comparison) conclusion() string {
 
 // rankingConclusion reports which candidates sustain the workload and which ranks first.
 func (c Comparison) rankingConclusion() string {
-	best, qualified := c.Candidates[0], 0
+	best := c.Candidates[0]
+	qualified := 0
 	var tied []string
 	for _, candidate := range c.Candidates {
 		if candidate.Tied {
@@ -330,18 +368,10 @@ func (c Comparison) rankingConclusion() string {
 			qualified++
 		}
 	}
-	var details string
-	if best.Problem != nil {
-		details = ", with warnings"
-	}
-	if best.Durability.Risk() > 0 {
-		details += ", but its durability is " + best.Durability.Label()
-	}
-	if best.Headroom != nil {
-		details += fmt.Sprintf(" (%s headroom on %s)", formatHeadroom(best), resourceNames[best.Headroom.Resource])
-	}
+	details := winnerDetails(best)
+	anyMayQualify := slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return !c.Fails() })
 	switch {
-	case !slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return !c.Fails() }):
+	case !anyMayQualify:
 		return "No candidate sustains the workload"
 	case c.MixedWorkloads:
 		return "No recommendation, because the candidates ran different workloads"
@@ -362,18 +392,34 @@ func (c Comparison) rankingConclusion() string {
 		qualified, len(c.Candidates), best.Name, details)
 }
 
+// winnerDetails returns the end of a sentence on the best candidate: its warnings, durability risk and
+// headroom.
+func winnerDetails(best *compare.Candidate) string {
+	var details string
+	if best.Problem != nil {
+		details = ", with warnings"
+	}
+	if best.Durability.Risk() > 0 {
+		details += ", but its durability is " + best.Durability.Label()
+	}
+	if best.Headroom != nil {
+		details += fmt.Sprintf(" (%s headroom on %s)", formatHeadroom(best), resourceNames[best.Headroom.Resource])
+	}
+	return details
+}
+
 // changeConclusion summarizes the changes and regressions relative to the reference candidate.
 func (c Comparison) changeConclusion() string {
 	list := func(changes []results.Change) string {
 		var items []string
-		for _, x := range changes {
-			items = append(items, c.changeName(x)+" "+formatChange(x.Ratio))
+		for _, change := range changes {
+			items = append(items, c.changeName(change)+" "+formatChange(change.Ratio))
 		}
 		return strings.Join(items, ", ")
 	}
-	if c.Threshold == nil {
-		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(x results.Change) bool {
-			return x.Outcome == results.WithinNoise || x.Outcome == results.CPUBound
+	if c.Threshold == nil { // no regression gate
+		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(change results.Change) bool {
+			return change.Outcome == results.WithinNoise || change.Outcome == results.CPUBound
 		})
 		if len(changed) == 0 {
 			return "No change from " + c.Reference + " beyond the noise"
@@ -381,7 +427,8 @@ func (c Comparison) changeConclusion() string {
 		return "Differences from " + c.Reference + ": " + list(changed)
 	}
 	over := fmt.Sprintf("of more than %s from %s", formatAllowed(*c.Threshold), c.Reference)
-	regressions, undecided := changesWith(c.Changes, results.Fail), changesWith(c.Changes, results.Inconclusive)
+	regressions := changesWith(c.Changes, results.Fail)
+	undecided := changesWith(c.Changes, results.Inconclusive)
 	switch {
 	case len(regressions) > 0 && len(c.Failed()) > 0:
 		return "Regression " + over + ": " + list(regressions) + ". Failure in " + c.describeFailures()
