@@ -8,7 +8,8 @@ import (
 	"storebench/profiles/workload"
 )
 
-// describeFileStoreLimit describes a workload whose streams outgrow limit, its own or the default max_file_store.
+// describeFileStoreLimit describes a workload whose streams outgrow limit, which is the configured or the
+// default max_file_store.
 func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impact, fix string) {
 	use := w.FileStoreUse()
 	// In nats.conf, GB is 2^30 bytes.
@@ -19,7 +20,8 @@ func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impa
 		fix = "lower max_bytes, or use a volume with " + free.Human() + " free: by default, max_file_store is 75% of that"
 	}
 	if use.Reserved > limit {
-		reason = fmt.Sprintf("the streams reserve %s with max_bytes, and max_file_store is %s", use.Reserved.Human(), limit.Human())
+		reason = fmt.Sprintf("the streams reserve %s with max_bytes, and max_file_store is %s",
+			use.Reserved.Human(), limit.Human())
 		return reason, "the server refuses to create a stream", fix
 	}
 
@@ -28,14 +30,15 @@ func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impa
 	if use.FillSeconds > 0 {
 		impact += " after about " + formatEstimate(use.FillSeconds)
 	}
-	if use.Full-use.Backlog <= limit {
+	fitsWithoutBacklog := use.Full-use.Backlog <= limit
+	if fitsWithoutBacklog {
 		impact += " if the consumers of its queues stop"
 	}
 	return reason, impact, fix
 }
 
-// unlimitedGrowthNote states when streams without limits reach max_file_store, or returns "". It changes no verdict,
-// because the default workload has no limits either, whatever the user's streams have.
+// unlimitedGrowthNote states when streams without limits reach max_file_store, or returns "". This is a note
+// rather than a finding, because the default workload has no limits even if the user's real streams do.
 func unlimitedGrowthNote(w workload.Workload) string {
 	seconds := w.FileStoreUse().FillSeconds
 	if seconds == 0 || w.OutgrowsFileStore() {

@@ -14,52 +14,68 @@ import (
 
 // resourceNames maps each resource to its display name.
 var resourceNames = map[metrics.Metric]string{
-	metrics.IOPSShare: "IOPS", metrics.ThroughputShare: "throughput", metrics.PublishRate: "synced publish rate",
-	metrics.BlockWrite: "block write latency", metrics.Election: "election time",
-	metrics.StreamUtilization: "serial fsyncs", metrics.WriteFullStateSync: "WriteFullState during sync",
-	metrics.Startup: "start-up time", metrics.CrashRecovery: "crash recovery time", evaluate.FreeSpace: "space",
-	metrics.TotalThroughputShare: "throughput with random reads", metrics.WarmupWait: "warm-up wait",
+	metrics.IOPSShare:            "IOPS",
+	metrics.ThroughputShare:      "throughput",
+	metrics.PublishRate:          "synced publish rate",
+	metrics.BlockWrite:           "block write latency",
+	metrics.Election:             "election time",
+	metrics.StreamUtilization:    "serial fsyncs",
+	metrics.WriteFullStateSync:   "WriteFullState during sync",
+	metrics.Startup:              "start-up time",
+	metrics.CrashRecovery:        "crash recovery time",
+	evaluate.FreeSpace:           "space",
+	metrics.TotalThroughputShare: "throughput with random reads",
+	metrics.WarmupWait:           "warm-up wait",
 }
 
-// describeHeadroom returns a text such as "3× headroom (an estimate for the volume alone): election time is …".
+// describeHeadroom returns a text such as "3× headroom (an estimate for the volume alone): election time is
+// …". It returns "" if h is nil.
 func describeHeadroom(h *evaluate.Headroom) string {
 	if h == nil {
 		return ""
 	}
-	lead := formatHeadroomRatio(*h) + " headroom (an estimate for the volume alone)"
+	text := formatHeadroomRatio(*h) + " headroom (an estimate for the volume alone)"
 	if h.Subject != "" {
-		lead += " in " + h.Subject
+		text += " in " + h.Subject
 	}
-	required, measured, misses := formatRequired(*h), formatMeasured(*h), "warnings"
-	if h.Limit == h.Ratio {
+	return text + ": " + describeResourceUse(*h)
+}
+
+// describeResourceUse compares the measured value of a resource with the value at which it misses a
+// threshold.
+func describeResourceUse(h evaluate.Headroom) string {
+	required := formatRequired(h)
+	measured := formatMeasured(h)
+	misses := "warnings"
+	if h.Limit == h.Ratio { // the first threshold to be missed fails the run
 		misses = "failures"
 	}
 	switch {
 	case h.Saturation && h.Measured >= 1:
-		return lead + ": the workload already uses all of the volume's IOPS, so more load makes fsyncs queue"
+		return "the workload already uses all of the volume's IOPS, so more load makes fsyncs queue"
 	case h.Saturation:
-		return fmt.Sprintf("%s: the workload uses %s of the volume's IOPS, and fsyncs queue from %s", lead, measured, required)
+		return fmt.Sprintf("the workload uses %s of the volume's IOPS, and fsyncs queue from %s", measured, required)
 	case h.Resource == metrics.StreamUtilization:
-		return fmt.Sprintf("%s: a stream is busy with fsyncs %s of the time, and %s start at %s",
-			lead, measured, misses, required)
+		return fmt.Sprintf("a stream is busy with fsyncs %s of the time, and %s start at %s", measured, misses, required)
 	case h.Resource == metrics.TotalThroughputShare:
-		return fmt.Sprintf("%s: at that size and with the same memory, the workload uses %s of the throughput, and %s start",
-			lead, required, misses)
+		return fmt.Sprintf("at that size and with the same memory, the workload uses %s of the throughput, and %s start",
+			required, misses)
 	case h.Resource == metrics.WarmupWait:
-		return fmt.Sprintf("%s: at that size, requests wait %s during a warm-up, and %s start", lead, required, misses)
+		return fmt.Sprintf("at that size, requests wait %s during a warm-up, and %s start", required, misses)
 	case h.IsTime():
-		return fmt.Sprintf("%s: %s is %s, and %s start at %s", lead, resourceNames[h.Resource], measured, misses, required)
+		return fmt.Sprintf("%s is %s, and %s start at %s", resourceNames[h.Resource], measured, misses, required)
 	case h.Resource == evaluate.FreeSpace:
-		return fmt.Sprintf("%s: the workload needs %s, and the volume has %s free", lead, required, measured)
+		return fmt.Sprintf("the workload needs %s, and the volume has %s free", required, measured)
 	case h.Unit == units.Ratio:
-		return fmt.Sprintf("%s: the workload uses %s of the volume's %s, and %s start at %s",
-			lead, measured, resourceNames[h.Resource], misses, required)
+		return fmt.Sprintf("the workload uses %s of the volume's %s, and %s start at %s",
+			measured, resourceNames[h.Resource], misses, required)
 	}
-	return fmt.Sprintf("%s: the workload needs %s, and the volume delivers %s", lead, required, measured)
+	return fmt.Sprintf("the workload needs %s, and the volume delivers %s", required, measured)
 }
 
-// describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read", or "" if d is nil. It has
-// the fsyncs only if the messages of w wait for them: the others are too rare to be counted in one run.
+// describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read", or "" if d is nil. It
+// adds the fsync rate only if the messages of w wait for fsyncs. Otherwise, fsyncs are too rare to count in
+// one run.
 func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	if d == nil {
 		return ""
@@ -76,16 +92,21 @@ func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	return text
 }
 
-// machineLimitNames has the display name of each resource that can limit the share of a workload that runs.
+// machineLimitNames has the display name of each resource of the test machine that can limit how much of a
+// workload runs.
 var machineLimitNames = map[measure.Resource]string{
-	measure.ResourceCPUs: "this machine's CPUs", measure.ResourceMemory: "this machine's memory",
-	measure.ResourceSpace: "free space", measure.ResourceSetupTime: "the setup time",
+	measure.ResourceCPUs:      "this machine's CPUs",
+	measure.ResourceMemory:    "this machine's memory",
+	measure.ResourceSpace:     "free space",
+	measure.ResourceSetupTime: "the setup time",
 }
 
-// machineLimitFixes has what lets more of a workload run, for each of machineLimitNames.
+// machineLimitFixes has the way to run more of a workload, for each resource in machineLimitNames.
 var machineLimitFixes = map[measure.Resource]string{
-	measure.ResourceCPUs: "use a machine with more CPUs", measure.ResourceMemory: "use a machine with more memory",
-	measure.ResourceSpace: "use a volume with more free space", measure.ResourceSetupTime: "check fewer consumers",
+	measure.ResourceCPUs:      "use a machine with more CPUs",
+	measure.ResourceMemory:    "use a machine with more memory",
+	measure.ResourceSpace:     "use a volume with more free space",
+	measure.ResourceSetupTime: "check fewer consumers",
 }
 
 // formatHeadroomRatio formats the headroom as a factor, which is an upper bound if operations timed out.
@@ -104,6 +125,7 @@ func formatRequired(h evaluate.Headroom) string {
 	return formatThresholdValue(h.Resource, h.Required, h.Unit)
 }
 
+// formatMeasured formats the measured value of the resource of h, and marks a value that is only a bound.
 func formatMeasured(h evaluate.Headroom) string {
 	value := formatMetric(h.Resource, h.Measured, h.Unit)
 	if h.Resource == metrics.PublishRate {
@@ -125,15 +147,17 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		KeepTogether: true,
 	}
 	for _, h := range v.Resources {
-		required, ratio, limit := formatRequired(h), formatHeadroomRatio(h), missing
-		if h.IsTime() || h.Unit == units.Ratio {
+		required := formatRequired(h)
+		lowerIsBetter := h.IsTime() || h.Unit == units.Ratio
+		if lowerIsBetter {
 			required = "< " + required
 		}
+		limit := missing
 		if h.Limit > 0 {
 			limit = formatFactor(h.Limit)
 		}
 		name := withDetail(resourceNames[h.Resource], h.Subject)
-		p.Rows = append(p.Rows, []string{name, required, formatMeasured(h), ratio, limit})
+		p.Rows = append(p.Rows, []string{name, required, formatMeasured(h), formatHeadroomRatio(h), limit})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
 	p.Rest = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +

@@ -20,7 +20,8 @@ import (
 	"storebench/results/measure"
 )
 
-// Plan is the report of a plan. Its verdict is that of the check, unless the trials went wrong.
+// Plan is the report of a plan. Its verdict is that of the plan's check, plus any problem of the search
+// itself, such as an incident in a trial.
 type Plan struct {
 	Check
 	plan     *results.Plan
@@ -30,7 +31,7 @@ type Plan struct {
 // NewPlan evaluates the check and the trials of plan.
 func NewPlan(plan *results.Plan) Plan {
 	verdict, c := capacity.OfPlan(plan)
-	return Plan{Check{&plan.Check, verdict}, plan, c}
+	return Plan{Check: Check{Run: &plan.Check, Verdict: verdict}, plan: plan, Capacity: c}
 }
 
 // File returns the result file.
@@ -45,7 +46,8 @@ func (r Plan) Write(w io.Writer, format string, o Options) error {
 		return writeFile(w, r.File())
 	case "summary":
 		s := r.summary()
-		s.Capacity, s.Notes = r.Capacity, append(s.Notes, r.plan.Notes...)
+		s.Capacity = r.Capacity
+		s.Notes = append(s.Notes, r.plan.Notes...)
 		s.Duration = r.plan.Ended.Sub(r.Run.Started).Round(time.Millisecond).Seconds()
 		return writeJSON(w, s)
 	case "junit", "github":
@@ -57,37 +59,47 @@ func (r Plan) Write(w io.Writer, format string, o Options) error {
 
 // page lays out a capacity report. The parts that are not folded print on one or two pages.
 func (r Plan) page(figures *chartSet, brief bool) page.Page {
-	v, why := r.Verdict, r.explain()
-	why.Also = "" // problemsPart has them
 	atWorkload := " at " + formatRate(r.Run.Workload.Rate())
-	p := page.Page{Command: r.Run.Volume.Path, Status: v.Status.String()}
-	p.Lines.Add("Capacity", r.describeCapacity())
-	p.Lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
-	p.Lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
-	for _, line := range r.header() {
-		if line.Name == "Demand" {
-			line.Value += atWorkload
-		}
-		p.Lines = append(p.Lines, line)
+	p := page.Page{
+		Command: r.Run.Volume.Path,
+		Status:  r.Verdict.Status.String(),
+		Lines:   r.headLines(atWorkload),
+		Parts:   []page.Part{r.problemsPart(atWorkload)},
 	}
-	p.Lines.Add("Delivers", r.volumeRates())
-	p.Lines.Add("Verdict", statusLabel(v.Status)+atWorkload+": "+r.describeVerdict())
-	p.Lines, p.Parts = append(p.Lines, why.lines()...), []page.Part{r.problemsPart(atWorkload)}
 	if brief {
 		return p
 	}
-	latency, thresholds := r.latencyPart(), r.thresholdsPart()
-	latency.Title, latency.Columns[0] = "Latency"+atWorkload+" (ms)", "operation"
-	thresholds.Title, thresholds.Columns[0] = "Capacity and failover"+atWorkload, "metric"
-	notes := slices.Concat(r.mainNotes(), r.plan.Notes, []string{"not tested: " + strings.TrimSuffix(r.notTested(), ".")})
-	details := slices.DeleteFunc(r.allNotes(), func(note string) bool { return slices.Contains(notes, note) })
+	latency := withTitle(r.latencyPart(), "Latency"+atWorkload+" (ms)", "operation")
+	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover"+atWorkload, "metric")
+	notTested := "not tested: " + strings.TrimSuffix(r.notTested(), ".")
+	notes := slices.Concat(r.mainNotes(), r.plan.Notes, []string{notTested})
+	otherNotes := slices.DeleteFunc(r.allNotes(), func(note string) bool { return slices.Contains(notes, note) })
 	trials := r.trialsPart()
 	p.Lead, trials.Figure, latency.Figure = r.figures(figures)
 	p.Parts = slices.Concat(p.Parts,
 		[]page.Part{trials, r.syncPart(atWorkload), page.BulletList("Notes", notes...)},
-		folded(latency, thresholds, r.rulesPart(), page.BulletList("Notes on the check", details...)),
+		folded(latency, thresholds, r.rulesPart(), page.BulletList("Notes on the check", otherNotes...)),
 		folded(r.optionalParts(figures)...), r.detailParts(atWorkload))
 	return p
+}
+
+// headLines returns the top of the report: the capacity, what was tested, and the verdict of the check.
+// atWorkload names the load of the check, such as " at 800 msg/s".
+func (r Plan) headLines(atWorkload string) (lines page.Lines) {
+	lines.Add("Capacity", r.describeCapacity())
+	lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
+	lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
+	for _, line := range r.header() {
+		if line.Name == "Demand" {
+			line.Value += atWorkload
+		}
+		lines = append(lines, line)
+	}
+	lines.Add("Delivers", r.volumeRates())
+	lines.Add("Verdict", statusLabel(r.Verdict.Status)+atWorkload+": "+r.describeVerdict())
+	why := r.explain()
+	why.Also = "" // problemsPart lists the other faults
+	return append(lines, why.lines()...)
 }
 
 // describeCapacity states the recommended load, the limit and what to buy for more.
@@ -122,54 +134,62 @@ func (r Plan) describeCapacity() string {
 	case c.Limit != nil:
 		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
 	}
-	if purchase := r.upgradeAdvice(); purchase != "" {
-		text += " For more, get " + purchase + "."
+	if upgrade := r.upgradeAdvice(); upgrade != "" {
+		text += " For more, get " + upgrade + "."
 	}
 	return text
 }
 
-// describeMachineLimit states how the machine ended the search: in a trial, or by ruling out the next one.
+// describeMachineLimit states how a resource of the test machine ended the search: it ran out during a trial,
+// or it was too small to start the next trial.
 func (r Plan) describeMachineLimit() string {
 	resource := machineLimitNames[r.Capacity.MachineLimit]
-	if _, end := capacity.Bracket(r.Capacity.Trials, results.Inconclusive); end != nil {
-		return fmt.Sprintf("The trial at %s was limited by %s.", formatRate(end.Rate), resource)
+	if _, limited := capacity.Bracket(r.Capacity.Trials, results.Inconclusive); limited != nil {
+		return fmt.Sprintf("The trial at %s was limited by %s.", formatRate(limited.Rate), resource)
 	}
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
 
+// Upgrades that several bottlenecks share.
+const (
+	moreCPUs               = "faster or more CPUs"
+	moreMemoryOrThroughput = "more server memory, or a volume with more throughput"
+)
+
 // upgradeAdvice returns what would raise the recommended load, or "" if the trials do not show that.
 func (r Plan) upgradeAdvice() string {
-	const cpus = "faster or more CPUs"
-	const memoryOrThroughput = "more server memory, or a volume with more throughput"
 	c := r.Capacity
-	_, missed := capacity.Bracket(c.Trials, results.Warn)
-	more := "a volume with more " + resourceNames[scarcestShare(c.Trials)]
-	if scarcestShare(c.Trials) == metrics.TotalThroughputShare {
-		more = memoryOrThroughput
-	}
+	_, firstMiss := capacity.Bracket(c.Trials, results.Warn)
 	switch {
-	case missed != nil && missed.Bottleneck != nil:
+	case firstMiss != nil && firstMiss.Bottleneck != nil:
+		return r.bottleneckUpgrade(firstMiss)
 	case c.MachineLimit == measure.ResourceCPUs:
-		return cpus
+		return moreCPUs
 	case c.MachineLimit == measure.ResourceMemory:
 		return "more memory, or a higher memory limit"
 	case c.EstimatedLimit > 0:
-		return more
-	default:
-		return ""
+		return r.scarcestShareUpgrade()
 	}
-	f, w := missed.Bottleneck, missed.Run.Workload
-	startup := evaluate.StartupOf(missed.Run, f.Metric())
-	switch m := f.Metric(); {
+	return ""
+}
+
+// bottleneckUpgrade returns what would remove the bottleneck of a trial.
+func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
+	f := trial.Bottleneck
+	m := f.Metric()
+	w := trial.Run.Workload
+	startup := evaluate.StartupOf(trial.Run, m)
+	aboutStartup := startup.Seconds > 0
+	switch {
 	case f.Rule == evaluate.RuleSpace:
 		return "a larger volume"
-	case startup.Seconds > 0 && startup.CPUBound():
-		return cpus + ", or allow a longer start-up"
+	case aboutStartup && startup.CPUBound():
+		return moreCPUs + ", or allow a longer start-up"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
 	case m == metrics.TotalThroughputShare:
-		return memoryOrThroughput
-	case startup.Seconds > 0, m == metrics.WarmupWait, m == metrics.WriteFullStateSync, m == metrics.ThroughputShare:
+		return moreMemoryOrThroughput
+	case aboutStartup, m == metrics.WarmupWait, m == metrics.WriteFullStateSync, m == metrics.ThroughputShare:
 		return "a volume with more throughput"
 	case m == metrics.IOPSShare:
 		return "a volume with more IOPS"
@@ -178,11 +198,20 @@ func (r Plan) upgradeAdvice() string {
 	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
 		return "a volume with lower fsync latency"
 	}
-	return more
+	return r.scarcestShareUpgrade()
 }
 
-// describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone would
-// mislead, since the streams and the rest of w have grown with it.
+// scarcestShareUpgrade recommends more of the resource that the trials came closest to using up.
+func (r Plan) scarcestShareUpgrade() string {
+	share := scarcestShare(r.Capacity.Trials)
+	if share == metrics.TotalThroughputShare {
+		return moreMemoryOrThroughput
+	}
+	return "a volume with more " + resourceNames[share]
+}
+
+// describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone
+// would mislead, because a trial scales the whole workload w, including its streams and consumers.
 func describeLoad(w workload.Workload, l capacity.Load) string {
 	parts := []string{units.Plural(l.Streams, "stream"), units.Plural(l.Consumers, "consumer")}
 	if len(w.Streams) == 1 && w.Streams[0].Config.Kind() == workload.KindKV {
@@ -214,14 +243,15 @@ func (r Plan) problemsPart(atWorkload string) page.Part {
 	return p
 }
 
-// closestThreshold returns the threshold that the trials came closest to, among those on the given metrics. It returns nil
-// if they measured none.
+// closestThreshold returns the threshold with the smallest margin in any trial, among the thresholds on the
+// candidate metrics. It returns nil if the trials measured none.
 func closestThreshold(trials []capacity.Trial, candidates ...metrics.Metric) (closest *profiles.Threshold) {
-	least := math.Inf(1)
+	leastMargin := math.Inf(1)
 	for _, t := range trials {
 		for _, f := range t.Findings {
-			if margin, _ := f.Margin(); margin < least && slices.Contains(candidates, f.Metric()) {
-				least, closest = margin, f.Threshold
+			if margin, _ := f.Margin(); margin < leastMargin && slices.Contains(candidates, f.Metric()) {
+				leastMargin = margin
+				closest = f.Threshold
 			}
 		}
 	}

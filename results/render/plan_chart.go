@@ -16,8 +16,8 @@ import (
 	"storebench/results/measure"
 )
 
-// figures returns the chart of what set the limit, the other charts of the trials, and those of the check. A plan
-// without trials leads with the deciding finding of its check.
+// figures returns the lead chart, which shows what limits the load, the other charts of the trials, and the
+// charts of the check. A plan without trials leads with the most severe problem of its check.
 func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
 	searched := len(r.Capacity.Trials) > 1 || r.Capacity.MachineLimit != ""
 	if set == nil || !searched {
@@ -25,17 +25,39 @@ func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
 		return lead, page.Figure{}, check
 	}
 	lead, trials = set.addWithLead(r.trialCharts())
-	charts, _ := NewCheck(r.Run).charts() // the verdict of the plan also has the incidents of its trials
+	// Evaluate the check alone, because the verdict of the plan also has the incidents of its trials.
+	charts, _ := NewCheck(r.Run).charts()
 	return lead, trials, set.add(charts...)
 }
 
-// trialCharts plots against the load whatever the trials above the recommended load and above the limit missed, and
-// the resource of the machine that ended the search. If none missed anything, it adds the closest threshold.
-func (r Plan) trialCharts() (charts []*chart) {
+// trialCharts returns the charts that have the load on their x axis, with the one that explains the limit
+// first.
+func (r Plan) trialCharts() []*chart {
 	trials := r.Capacity.Trials
+	charts := r.missCharts()
+	if closest := closestThreshold(trials, loadMetrics...); closest != nil && charts == nil {
+		c := r.thresholdChart(*closest)
+		c.note = "The trials came closest to this threshold. " + c.note
+		charts = append(charts, c)
+	}
+	if r.Capacity.MachineLimit == "" {
+		return charts
+	}
+	_, firstMiss := capacity.Bracket(trials, results.Warn)
+	foundBottleneck := firstMiss != nil && firstMiss.Bottleneck != nil
+	if foundBottleneck {
+		return append(charts, r.machineChart())
+	}
+	return slices.Insert(charts, 0, r.machineChart())
+}
+
+// missCharts returns a chart for each problem of two trials: the first above the recommended load, and the
+// first above the limit.
+func (r Plan) missCharts() (charts []*chart) {
+	_, aboveRecommended := capacity.Bracket(r.Capacity.Trials, results.Warn)
+	_, aboveLimit := capacity.Bracket(r.Capacity.Trials, results.Inconclusive)
 	plotted := map[string]bool{}
-	for _, miss := range []results.Status{results.Warn, results.Inconclusive} {
-		_, trial := capacity.Bracket(trials, miss)
+	for _, trial := range []*capacity.Trial{aboveRecommended, aboveLimit} {
 		if trial == nil {
 			continue
 		}
@@ -50,27 +72,17 @@ func (r Plan) trialCharts() (charts []*chart) {
 			charts = append(charts, c)
 		}
 	}
-	if closest := closestThreshold(trials, loadMetrics...); closest != nil && charts == nil {
-		c := r.thresholdChart(*closest)
-		c.note = "The trials came closest to this threshold. " + c.note
-		charts = append(charts, c)
-	}
-	if r.Capacity.MachineLimit == "" {
-		return charts
-	}
-	if _, missed := capacity.Bracket(trials, results.Warn); missed != nil && missed.Bottleneck != nil {
-		return append(charts, r.machineChart())
-	}
-	return slices.Insert(charts, 0, r.machineChart())
+	return charts
 }
 
-// loadMetrics are those that grow with the load.
+// loadMetrics are the metrics that grow with the load.
 var loadMetrics = []metrics.Metric{
 	metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare, metrics.StreamUtilization,
 	metrics.BlockWrite, metrics.Election, metrics.Startup, metrics.CrashRecovery,
 }
 
-// problemChart plots what a trial missed. It returns nil if that has no value.
+// problemChart plots the quantity behind a problem against the load. It returns nil for a problem without a
+// quantity, such as an incident.
 func (r Plan) problemChart(f evaluate.Finding) *chart {
 	switch {
 	case f.Threshold != nil:
@@ -87,7 +99,8 @@ func (r Plan) problemChart(f evaluate.Finding) *chart {
 	return nil
 }
 
-// thresholdChart plots the statistic that a threshold bounds, for the worst stream group of each trial.
+// thresholdChart plots the statistic of a threshold against the load, for the worst stream group of each
+// trial.
 func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 	name := thresholdTitle(evaluate.Finding{Threshold: &threshold})
 	c := r.loadChart(name, threshold.BaseUnit(), func(t capacity.Trial) float64 {
@@ -97,7 +110,8 @@ func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 		if len(findings) == 0 {
 			return math.NaN()
 		}
-		return *slices.MinFunc(findings, evaluate.BySeverity).Value
+		worst := slices.MinFunc(findings, evaluate.BySeverity)
+		return *worst.Value
 	})
 	c.InSeconds = c.Unit == units.Seconds && threshold.Metric.Is(metrics.Elapsed)
 	for _, level := range []profiles.Level{profiles.LevelWarn, profiles.LevelFail} {
@@ -106,23 +120,28 @@ func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 	return c
 }
 
-// addTrialThreshold draws a threshold as a level, or as a series if it grows with the load, like a required rate.
+// addTrialThreshold draws a threshold as a level, or as a series if it grows with the load, like a required
+// rate.
 func (r Plan) addTrialThreshold(c *chart, id string, level profiles.Level) {
 	s := series{Label: "threshold to " + string(level), Color: string(level), Dash: dashPatterns[1]}
-	var bounds []profiles.Threshold
+	var thresholds []profiles.Threshold
 	for _, trial := range r.Capacity.Trials {
 		for _, t := range trial.Run.Thresholds {
 			if t.ID() == id && t.Level == level {
 				s.add(trial.Rate, t.Value)
-				bounds = append(bounds, t)
+				thresholds = append(thresholds, t)
 			}
 		}
 	}
-	if len(bounds) > 0 && bounds[0].Value == bounds[len(bounds)-1].Value {
-		c.addLevel(bounds[0].Value, describeLevel(bounds[0]), string(level))
+	if len(thresholds) == 0 {
 		return
 	}
-	c.addSeries(s)
+	first, last := thresholds[0], thresholds[len(thresholds)-1]
+	if first.Value == last.Value {
+		c.addLevel(first.Value, describeLevel(first), string(level))
+	} else {
+		c.addSeries(s)
+	}
 }
 
 // machineChart plots the resource of the machine that ended the search.
@@ -176,7 +195,8 @@ func (r Plan) cpuChart() *chart {
 	return c
 }
 
-// loadChart plots a value of each trial, which is NaN if it was not measured, with the verdicts and the limits.
+// loadChart plots a value of each trial against its load. value returns NaN if the trial did not measure it.
+// Each point is labeled with its verdict, and vertical lines mark the recommended load and the limit.
 func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial) float64) *chart {
 	c := &chart{
 		X: byLoad, XLabel: "msg/s", Unit: unit, title: "Trials: " + name,
@@ -186,15 +206,14 @@ func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial)
 	for _, t := range r.Capacity.Trials {
 		if y := value(t); c.canShow(y) {
 			s.add(t.Rate, y)
-			c.Dots = append(c.Dots, mark{t.Rate, y, trialCells(t)[0], t.Status.String()})
+			c.Dots = append(c.Dots, mark{X: t.Rate, Y: y, Label: trialVerdict(t), Color: t.Status.String()})
 		}
 	}
 	c.addSeries(s)
-	recommended, limit := r.Capacity.Recommended, r.Capacity.Limit
-	if recommended != nil {
+	if recommended := r.Capacity.Recommended; recommended != nil {
 		c.Events = append(c.Events, mark{X: recommended.Rate, Label: "recommended", Color: "pass"})
 	}
-	if limit != nil && !r.Capacity.LimitAtLeast {
+	if limit := r.Capacity.Limit; limit != nil && !r.Capacity.LimitAtLeast {
 		c.Events = append(c.Events, mark{X: limit.Rate, Label: "limit", Color: "fail"})
 	}
 	return c

@@ -16,39 +16,62 @@ import (
 // trialColumns are the headers of trialCells.
 var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "not passed"}
 
-// trialColumnOf has the headers that differ from the name of their metric.
-var trialColumnOf = map[metrics.Metric]string{
-	metrics.IOPSShare: "IOPS", metrics.ThroughputShare: "throughput", metrics.BlockWrite: "write",
-	metrics.TotalThroughputShare: "throughput", metrics.StreamUtilization: "serial fsyncs",
+// shortMetricNames has the short names of metrics in the "not passed" column. Other metrics keep their own
+// name.
+var shortMetricNames = map[metrics.Metric]string{
+	metrics.IOPSShare:            "IOPS",
+	metrics.ThroughputShare:      "throughput",
+	metrics.TotalThroughputShare: "throughput",
+	metrics.BlockWrite:           "write",
+	metrics.StreamUtilization:    "serial fsyncs",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
-	cells := []string{strings.ToUpper(t.Status.String())}
+	throughputShare := cmp.Or(shareOf(t, metrics.TotalThroughputShare), shareOf(t, metrics.ThroughputShare))
+	return []string{
+		trialVerdict(t),
+		formatOptional(shareOf(t, metrics.IOPSShare), units.Ratio),
+		formatOptional(throughputShare, units.Ratio),
+		maxLatencyCell(t.Run, metrics.BlockWrite),
+		maxLatencyCell(t.Run, metrics.Election),
+		notPassedCell(t),
+	}
+}
+
+// trialVerdict returns the verdict of a trial, or the resource of the test machine that made it inconclusive.
+func trialVerdict(t capacity.Trial) string {
 	if t.Status == results.Inconclusive && t.MachineLimit != "" {
-		cells[0] = string(t.MachineLimit)
+		return string(t.MachineLimit)
 	}
-	throughput := cmp.Or(shareOf(t, metrics.TotalThroughputShare), shareOf(t, metrics.ThroughputShare))
-	for _, share := range []*float64{shareOf(t, metrics.IOPSShare), throughput} {
-		cells = append(cells, formatOptional(share, units.Ratio))
+	return statusLabel(t.Status)
+}
+
+// maxLatencyCell formats the max of the latency m. A lower bound begins with ">".
+func maxLatencyCell(run *results.Run, m metrics.Metric) string {
+	p := run.Rounds.Readings(m).Percentiles()
+	if p.Max == nil {
+		return missing
 	}
-	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.Election} {
-		switch p := t.Run.Rounds.Readings(m).Percentiles(); {
-		case p.Max == nil:
-			cells = append(cells, missing)
-		case p.LowerBound(1):
-			cells = append(cells, ">"+formatMetric(m, *p.Max, units.Seconds))
-		default:
-			cells = append(cells, formatMetric(m, *p.Max, units.Seconds))
-		}
+	text := formatMetric(m, *p.Max, units.Seconds)
+	if p.LowerBound(1) {
+		return ">" + text
 	}
+	return text
+}
+
+// notPassedCell lists the metrics and rules that a trial did not pass. A timeout is listed only if it is the
+// sole problem, because a missed threshold already shows what timed out.
+func notPassedCell(t capacity.Trial) string {
 	var names []string
 	for _, f := range t.Problems {
-		if !f.IsIncident(results.Aborted) || len(t.Problems) == 1 { // the threshold shows what timed out
-			names = append(names, withDetail(cmp.Or(trialColumnOf[f.Metric()], string(f.Metric()), f.ID()), f.Subject))
+		if f.IsIncident(results.Aborted) && len(t.Problems) > 1 {
+			continue
 		}
+		name := cmp.Or(shortMetricNames[f.Metric()], string(f.Metric()), f.ID())
+		names = append(names, withDetail(name, f.Subject))
 	}
-	return append(cells, strings.Join(unique(names), ", "))
+	return strings.Join(unique(names), ", ")
 }
 
 // shareOf returns a share of a trial, or nil if that was not measured.
@@ -59,7 +82,7 @@ func shareOf(t capacity.Trial, m metrics.Metric) *float64 {
 	return nil
 }
 
-// trialsPart lists the trials.
+// trialsPart returns the table of the trials. It is empty if only the plan's check ran.
 func (r Plan) trialsPart() page.Part {
 	trials := r.Capacity.Trials
 	if len(trials) < 2 {

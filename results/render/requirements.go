@@ -16,7 +16,9 @@ import (
 	"storebench/results/capacity"
 )
 
-// Requirements is the report of what a workload needs from a volume. It involves no measurement.
+// Requirements is the report of what a workload needs from a volume. It is calculated, not measured. Its
+// Order is what to order from a vendor: the IOPS, throughput, size and fsync latency, and the volume types
+// that provide them.
 type Requirements struct {
 	Workload workload.Workload `json:"workload"`
 	Demand   workload.Demand   `json:"demand"`
@@ -28,7 +30,8 @@ type Requirements struct {
 	Notes       []string `json:"notes"`
 }
 
-// NewRequirements returns the report of capacity.NewOrder, or its error. notes are those on the origin of w.
+// NewRequirements returns the report of capacity.NewOrder, or its error. notes describe where the workload
+// came from, and are added to the report.
 func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes []string) (Requirements, error) {
 	order, err := capacity.NewOrder(w, thresholds)
 	if err != nil {
@@ -86,20 +89,32 @@ func (r Requirements) Write(w io.Writer, format string, o Options) error {
 
 // purposeNames are the names of the purposes in the tables.
 var purposeNames = map[capacity.Purpose]string{
-	capacity.ForSteadyLoad: "steady load", capacity.ForPublishRate: "publish rate", capacity.ForElection: "elections",
-	capacity.ForFsync: "one fsync", capacity.ForThroughput: "throughput",
-	capacity.ForStartup: "start-up", capacity.ForCrashRecovery: "crash recovery",
-	capacity.ForBlockLoad: "cold block reads", capacity.ForStore: "store", capacity.ForReservation: "max_bytes",
-	capacity.ForRandomReads: "random reads", capacity.ForWarmup: "warm-up", capacity.ForSerialFsyncs: "serial fsyncs",
-	capacity.ForBacklog: "queue backlog", capacity.ForThreshold: "threshold",
+	capacity.ForSteadyLoad:    "steady load",
+	capacity.ForPublishRate:   "publish rate",
+	capacity.ForElection:      "elections",
+	capacity.ForFsync:         "one fsync",
+	capacity.ForThroughput:    "throughput",
+	capacity.ForStartup:       "start-up",
+	capacity.ForCrashRecovery: "crash recovery",
+	capacity.ForBlockLoad:     "cold block reads",
+	capacity.ForStore:         "store",
+	capacity.ForReservation:   "max_bytes",
+	capacity.ForRandomReads:   "random reads",
+	capacity.ForWarmup:        "warm-up",
+	capacity.ForSerialFsyncs:  "serial fsyncs",
+	capacity.ForBacklog:       "queue backlog",
+	capacity.ForThreshold:     "threshold",
 }
 
-// purposeBases explain the needs that no threshold decides.
+// purposeBases fill the "basis" column for the needs that do not come from a threshold.
 var purposeBases = map[capacity.Purpose]string{
-	capacity.ForSteadyLoad: "no backlog", capacity.ForThroughput: "256 KiB per operation",
-	capacity.ForStore: "JetStream uses 75%, ext4 8%", capacity.ForReservation: "the server reserves it",
-	capacity.ForRandomReads: "no backlog", capacity.ForSerialFsyncs: "no backlog",
-	capacity.ForBacklog: "consumers fall behind",
+	capacity.ForSteadyLoad:   "no backlog",
+	capacity.ForThroughput:   "256 KiB per operation",
+	capacity.ForStore:        "JetStream uses 75%, ext4 8%",
+	capacity.ForReservation:  "the server reserves it",
+	capacity.ForRandomReads:  "no backlog",
+	capacity.ForSerialFsyncs: "no backlog",
+	capacity.ForBacklog:      "consumers fall behind",
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.
@@ -109,11 +124,14 @@ type quantityUnit struct {
 }
 
 var quantityUnits = map[volumetype.Quantity]quantityUnit{
-	volumetype.IOPS: {"IOPS", 1}, volumetype.Throughput: {"MB/s", 1e6},
-	volumetype.Size: {"GiB", 1 << 30}, volumetype.FsyncLatency: {"ms", 1e-3},
+	volumetype.IOPS:         {"IOPS", 1},
+	volumetype.Throughput:   {"MB/s", 1e6},
+	volumetype.Size:         {"GiB", 1 << 30},
+	volumetype.FsyncLatency: {"ms", 1e-3},
 }
 
-// number formats x without the unit's name. 0 means that there is no value.
+// number formats x, which is in base units, in the unit u but without its name. An x of 0 is shown as
+// missing.
 func (u quantityUnit) number(x float64) string {
 	x /= u.size
 	switch {
@@ -125,6 +143,7 @@ func (u quantityUnit) number(x float64) string {
 	return units.Number(x)
 }
 
+// amount formats x, which is in base units, with the name of u, such as "125 MB/s".
 func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }
 
 func (r Requirements) page(*chartSet) page.Page {
@@ -156,10 +175,12 @@ func (r Requirements) page(*chartSet) page.Page {
 	return p
 }
 
-// smallestVolume is the size in bytes that any order has, and which therefore says nothing about a store.
+// smallestVolume is the minimum size of any order, in bytes. A required size of only this much gives no
+// information about the store.
 const smallestVolume = 1 << 30
 
-// coversStore reports whether the size and the crash recovery cover all streams, or else a considerable amount of data.
+// coversStore reports whether the required size and the crash recovery time are worth showing: either the
+// size of every stream is known, or the streams of known size need more than the smallest volume.
 func (r Requirements) coversStore() bool { return r.SizeKnown || r.Size.Required > smallestVolume }
 
 // headline returns the required amounts as a sentence.
@@ -172,7 +193,8 @@ func (r Requirements) headline() string {
 		amounts = append(amounts, quantityUnits[volumetype.Size].amount(r.Size.Required))
 	}
 	if latency := r.FsyncLatency.Required; latency > 0 {
-		amounts = append(amounts, "a median fsync latency of at most "+quantityUnits[volumetype.FsyncLatency].amount(latency))
+		millis := quantityUnits[volumetype.FsyncLatency]
+		amounts = append(amounts, "a median fsync latency of at most "+millis.amount(latency))
 	}
 	text := "On each server: " + page.JoinNames(amounts) + "."
 	switch {
@@ -185,7 +207,8 @@ func (r Requirements) headline() string {
 	return text + " The size is unknown."
 }
 
-// needsParts returns the tables of the needs that decide the requirements, and of the others.
+// needsParts returns two tables. A quantity such as IOPS is needed for several purposes: deciding has the
+// need that sets its requirement, and lesser has the others.
 func (r Requirements) needsParts() (deciding, lesser page.Part) {
 	columns := []string{"needed for", "#demand", "#required", "basis"}
 	deciding = page.Part{Title: "What decides (model for ext4)", Columns: columns, KeepTogether: true}
@@ -230,43 +253,48 @@ func (r Requirements) recommendedPart() page.Part {
 func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page.Part {
 	p := page.Part{Title: title, Columns: []string{"volume type", "size", "IOPS", "throughput"}, KeepTogether: true}
 	var legend []string
-	rate := func(ordered bool, sustained, burst string) string {
-		switch {
-		case ordered:
-			legend = append(legend, "* Provision this.")
-			return sustained + "*"
-		case burst != missing:
-			legend = append(legend, "In parentheses: a burst that the volume relies on.")
-			return withDetail(sustained, burst)
-		}
-		return sustained
-	}
 	for _, v := range volumes {
-		iops, throughput := quantityUnits[volumetype.IOPS], throughputUnit(v)
-		p.Rows = append(p.Rows, []string{
-			volumeName(v),
-			r.describeSize(v),
-			rate(v.OrderIOPS, iops.number(math.Floor(v.IOPS)), iops.number(math.Floor(v.BurstIOPS))),
-			rate(v.OrderThroughput, throughput.amount(v.Throughput), throughput.number(v.BurstThroughput)),
-		})
+		unit := quantityUnits[volumetype.IOPS]
+		iops, iopsLegend := orderedRateCell(
+			v.OrderIOPS, unit.number(math.Floor(v.IOPS)), unit.number(math.Floor(v.BurstIOPS)))
+		unit = throughputUnit(v)
+		throughput, throughputLegend := orderedRateCell(
+			v.OrderThroughput, unit.amount(v.Throughput), unit.number(v.BurstThroughput))
+		p.Rows = append(p.Rows, []string{volumeName(v), r.describeSize(v), iops, throughput})
+		legend = append(legend, iopsLegend, throughputLegend)
 	}
-	if legend == nil {
+	legend = unique(legend)
+	if len(legend) == 0 {
 		legend = []string{"These IOPS and this throughput come with the volume, so order no extra."}
 	}
 	if r.FsyncLatency.Required > 0 {
 		legend = append(legend, "Vendors publish no fsync latency, so any of these may miss that requirement.")
 	}
-	p.Rest = strings.Join(unique(legend), " ")
+	p.Rest = strings.Join(legend, " ")
 	return p
 }
 
-// volumeName returns the title of a volume type without "baseline" or "provisioned", which its order shows.
+// orderedRateCell formats the IOPS or the throughput of a volume. legend explains the cell's mark, and is
+// empty if the cell has none.
+func orderedRateCell(mustProvision bool, sustained, burst string) (cell, legend string) {
+	switch {
+	case mustProvision:
+		return sustained + "*", "* Provision this."
+	case burst != missing:
+		return withDetail(sustained, burst), "In parentheses: a burst that the volume relies on."
+	}
+	return sustained, ""
+}
+
+// volumeName returns the title of a volume type without a suffix such as ", baseline" or ", provisioned". The
+// IOPS and throughput columns already show what to provision.
 func volumeName(v capacity.Volume) string {
 	name, _, _ := strings.Cut(v.Title, ",")
 	return name
 }
 
-// describeSize returns the size to order. If that is unknown, it names the least with which the volume is fast enough.
+// describeSize returns the size to order. If the store's size is unknown, it returns the minimum size at
+// which the volume is fast enough.
 func (r Requirements) describeSize(v capacity.Volume) string {
 	size := withDetail(quantityUnits[volumetype.Size].amount(float64(v.MinSize)), v.Tier)
 	switch {
@@ -292,6 +320,7 @@ func (r Requirements) unsuitablePart() page.Part {
 	return p
 }
 
+// describeUnsuitable returns what a volume type lacks, or the excessive size that it would need.
 func describeUnsuitable(v capacity.Volume) string {
 	short := v.Shortfall
 	if short == nil {

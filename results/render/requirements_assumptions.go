@@ -13,7 +13,7 @@ import (
 
 // orderAssumptions returns the assumptions that decide the order for w, each with the way to change it.
 func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []string {
-	var all []string
+	var texts []string
 	for i, g := range w.Streams {
 		text := sizeAssumption(w, g)
 		if text == "" || !decidesSize(w, g) {
@@ -22,13 +22,14 @@ func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []st
 		if subject := w.Subject(i); subject != "" {
 			text = "for " + subject + ": " + text
 		}
-		all = append(all, text)
+		texts = append(texts, text)
 	}
-	all = append(all, lagAssumption(w, thresholds), memoryAssumption(w, thresholds))
+	texts = append(texts, lagAssumption(w, thresholds), memoryAssumption(w, thresholds))
 	if unfiltered, assumption := withoutFilters(w); assumption != "" {
-		all = append(all, assumption+", "+describeRequiredRates(capacity.Require(unfiltered, thresholds)))
+		required := capacity.Require(unfiltered, thresholds)
+		texts = append(texts, assumption+", "+describeRequiredRates(required))
 	}
-	return unique(all)
+	return unique(texts)
 }
 
 func describeRequiredRates(r capacity.Requirements) string {
@@ -36,7 +37,8 @@ func describeRequiredRates(r capacity.Requirements) string {
 		formatCount(r.IOPS.Required), formatValue(r.Throughput.Required, units.BytesPerSecond))
 }
 
-// lagAssumption states what the queues of w require if their consumers are always behind, or returns "" if that is little more.
+// lagAssumption states what the queues of w require if their consumers are always behind. It returns "" if
+// the margin of the order already covers that.
 func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
 	const lag = units.Duration(time.Minute) // beyond the age at which messages are written back
 	lagging := w.Clone()
@@ -47,15 +49,17 @@ func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string 
 			}
 		}
 	}
-	required := capacity.Require(lagging, thresholds)
-	if required.Throughput.Required <= capacity.Margin*capacity.Require(w, thresholds).Throughput.Required {
+	withLag := capacity.Require(lagging, thresholds)
+	asGiven := capacity.Require(w, thresholds)
+	if withLag.Throughput.Required <= capacity.Margin*asGiven.Throughput.Required {
 		return ""
 	}
 	return fmt.Sprintf("a backlog is rare, and acks may take seconds during one; if consumers are usually behind "+
-		"(`lag: %s` in a profile), %s", lag, describeRequiredRates(required))
+		"(`lag: %s` in a profile), %s", lag, describeRequiredRates(withLag))
 }
 
-// decidesSize reports whether g can grow without bound, or takes a considerable part of the volume of w.
+// decidesSize reports whether group g matters for the size of the volume: it has no limits, or it takes at
+// least a tenth of the space of w or at least the mean of its groups.
 func decidesSize(w workload.Workload, g workload.StreamGroup) bool {
 	space := func(g workload.StreamGroup) units.Size { return max(g.StoreSize(), g.Reserved()) }
 	total := workload.Sum(w, space)
@@ -63,7 +67,8 @@ func decidesSize(w workload.Workload, g workload.StreamGroup) bool {
 	return hasNoLimits(g) || space(g) >= min(total/10, mean)
 }
 
-// hasNoLimits reports whether no setting of its streams bounds the size of g.
+// hasNoLimits reports whether no stream setting limits the size of g. A stored size that the user states is
+// not a limit, so it is ignored.
 func hasNoLimits(g workload.StreamGroup) bool {
 	g.Stored = 0
 	return g.SizeBasis() == workload.Unbounded
@@ -77,7 +82,8 @@ func settingName(w workload.Workload, field string) string {
 	return "--" + field
 }
 
-// sizeAssumption returns what the size of g, a group of w, rests on, or "" if the user has stated it.
+// sizeAssumption returns the assumption behind the size of g, a group of w. It returns "" if the size follows
+// from what the user has stated.
 func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 	stored := settingName(w, "stored")
 	size, _ := g.PeakSize()
@@ -102,16 +108,18 @@ func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 		return fmt.Sprintf("consumers stop until %s reaches max_msgs, which queues %s; for a smaller backlog, set %s",
 			describeEachStream(g), size.Human(), stored)
 	case basis == workload.ByMaxMsgs:
-		return fmt.Sprintf("%s reaches max_msgs, which is %s in all; for less, set %s", describeEachStream(g), size.Human(), stored)
+		return fmt.Sprintf("%s reaches max_msgs, which is %s in all; for less, set %s",
+			describeEachStream(g), size.Human(), stored)
 	case isQueue:
-		return fmt.Sprintf("consumers stop for the whole max_age of %s at %s, which queues %s; for a smaller backlog, set %s",
+		return fmt.Sprintf("consumers stop for the whole max_age of %s at %s, which queues %s; "+
+			"for a smaller backlog, set %s",
 			formatAge(g.Config.MaxAge), formatRate(g.Rate), size.Human(), stored)
 	}
 	return fmt.Sprintf("%s without a pause for the whole max_age of %s, which stores %s; if that rate is a peak, "+
 		"set the size with %s", formatRate(g.Rate), formatAge(g.Config.MaxAge), size.Human(), stored)
 }
 
-// growthAssumption is sizeAssumption for streams without limits.
+// growthAssumption returns the assumption behind the size of streams without limits, with how fast they grow.
 func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
 	stored := settingName(w, "stored")
 	growth := fmt.Sprintf("the store grows by %s per day", units.Size(g.KeptBytes(24*time.Hour)).Human())
@@ -148,7 +156,8 @@ func describeEachStream(g workload.StreamGroup) string {
 	return "each of " + units.Plural(g.Count, "stream")
 }
 
-// memoryAssumption states the server's memory, and how the order changes with it. It returns "" if it does not.
+// memoryAssumption states the assumed memory of a server, and how the order depends on it. It returns "" if
+// the memory does not affect the order.
 func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
 	if !w.HasRandomReads() {
 		return ""
@@ -159,17 +168,20 @@ func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) stri
 		return formatValue(capacity.Require(other, thresholds).Throughput.Required, units.BytesPerSecond)
 	}
 	text := "memory of " + describeMemory(w)
-	toCache := capacity.Require(w, thresholds).Memory
-	flag := fmt.Sprintf("`--memory-limit %s`", units.Size(toCache))
+	memoryToCache := capacity.Require(w, thresholds).Memory
+	flag := fmt.Sprintf("`--memory-limit %s`", units.Size(memoryToCache))
 	switch {
-	case toCache == 0:
+	case memoryToCache == 0:
 		return text
-	case w.RandomReadRate() > 0:
-		return fmt.Sprintf("%s. With %s, all blocks stay cached, and %s is enough", text, flag, throughputWith(toCache))
+	case w.RandomReadRate() > 0: // some reads miss the cache
+		return fmt.Sprintf("%s. With %s, all blocks stay cached, and %s is enough",
+			text, flag, throughputWith(memoryToCache))
 	}
-	const noCache = 1 // byte of memory
-	if throughputWith(noCache) == throughputWith(toCache) {
+	// All blocks are cached, so state what the order would be without a cache.
+	const noCache = 1 // byte of memory, since 0 means unknown
+	if throughputWith(noCache) == throughputWith(memoryToCache) {
 		return ""
 	}
-	return fmt.Sprintf("%s. That takes %s, with a margin; with no cache, it requires %s", text, flag, throughputWith(noCache))
+	return fmt.Sprintf("%s. That takes %s, with a margin; with no cache, it requires %s",
+		text, flag, throughputWith(noCache))
 }

@@ -12,7 +12,8 @@ import (
 	"storebench/results/capacity"
 )
 
-// restartVolumes returns the recommended volumes, followed by one with exactly the required IOPS and throughput.
+// restartVolumes returns the recommended volumes, followed by one with exactly the required IOPS and
+// throughput.
 func (r Requirements) restartVolumes() []capacity.Volume {
 	minimal := capacity.Volume{Title: "the required minimum", Restart: r.Restart}
 	return append(r.With(capacity.Recommended), minimal)
@@ -40,8 +41,10 @@ func (r Requirements) restartPart() page.Part {
 
 func (r Requirements) hasWarmup() bool { return r.Restart.Warmup.Bytes >= 1 }
 
+// restartTable lists the start-up time on each volume, after a clean shutdown and after a crash.
 func (r Requirements) restartTable(title string, volumes []capacity.Volume) page.Part {
-	p := page.Part{Title: title, Columns: []string{"volume type", "#clean", "#crash", "#failureThreshold"}, KeepTogether: true}
+	p := page.Part{Title: title, KeepTogether: true}
+	p.Columns = []string{"volume type", "#clean", "#crash", "#failureThreshold"}
 	if r.hasWarmup() {
 		p.Columns = append(p.Columns, "#warm-up")
 	}
@@ -60,8 +63,8 @@ func (r Requirements) restartTable(title string, volumes []capacity.Volume) page
 	return p
 }
 
-// describeRecovery states the crash recovery on the first volume, and what to do about a long one. It returns "" if the
-// size of the store is unknown.
+// describeRecovery states the crash recovery on the first volume, and what to do about a long one. It returns
+// "" if the size of the store is unknown.
 func (r Requirements) describeRecovery() string {
 	if !r.coversStore() {
 		return ""
@@ -78,8 +81,9 @@ func (r Requirements) describeRecovery() string {
 		text += " The streams of unknown size add to this."
 	}
 	if missedThreshold(v.Restart, metrics.CrashRecovery) != nil {
-		// The time that the probe allows has more than the margin, so it does not raise the order.
-		minutes := v.Restart.FailureThreshold * capacity.ProbePeriodSeconds / 60
+		// Suggest the time that the startup probe allows. It exceeds the recovery time by more than the
+		// margin of the order, so as a threshold it does not require a faster volume.
+		minutes := v.Restart.FailureThreshold * capacity.ProbePeriodSeconds / secondsPerMinute
 		text += fmt.Sprintf(" check warns of it unless you pass `--threshold 'crash_recovery<%dm'`. "+
 			"A much shorter time there orders a faster volume.", minutes)
 	}
