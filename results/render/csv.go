@@ -27,7 +27,8 @@ func (r Bench) writeCSV(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(records)
 }
 
-// csvRecord returns the fields of a cell. A field is empty if its setting does not apply or its value is unknown.
+// csvRecord returns the fields of a cell. A field is empty if its setting does not apply or its value is
+// unknown.
 func csvRecord(row capacity.Row) []string {
 	setting := func(n int) string {
 		if n == 0 {

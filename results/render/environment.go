@@ -16,14 +16,15 @@ import (
 
 // header returns the volume, the workload and the server settings that a report begins with.
 func (r Check) header() (lines page.Lines) {
-	run, s := r.Run, r.Run.Workload.Server
+	run := r.Run
 	if run.Cluster != nil {
 		return clusterHeader(run)
 	}
+	settings := run.Workload.Server
 	server := fmt.Sprintf("nats-server %s, sync_interval=%s, I/O semaphore %d",
-		serverVersion(run), s.SyncInterval, s.Semaphore)
-	if s.Encrypted() {
-		server += ", cipher " + s.Cipher
+		serverVersion(run), settings.SyncInterval, settings.Semaphore)
+	if settings.Encrypted() {
+		server += ", cipher " + settings.Cipher
 	}
 	lines.Add("Volume", volumeLine(run.Volume, r.Verdict.Durability))
 	lines = append(lines, workloadLines(run.Workload)...)
@@ -35,9 +36,10 @@ func (r Check) header() (lines page.Lines) {
 
 // environment describes what the header leaves out of the volume, the host and the run.
 func environment(run *results.Run) (lines page.Lines) {
-	if v := run.Volume; run.Cluster == nil {
+	if run.Cluster == nil {
+		v := run.Volume
 		lines.Add("volume", withDetail(v.Path, strings.Join(v.MountOptions, ",")))
-		lines.Add("durability", strings.TrimSuffix(v.Durability.State.Label()+": "+withSource(v.Durability), ": "))
+		lines.Add("durability", v.Durability.State.Label()+withPrefix(": ", withSource(v.Durability)))
 		lines.Add("writeback", describeWriteback(run.Host.Writeback))
 		lines.Add("cluster", describeTestCluster(run))
 	}
@@ -102,13 +104,13 @@ func withSource(d system.Durability) string {
 
 // describeWriteback lists the nonzero vm.* writeback sysctls.
 func describeWriteback(settings map[string]int64) string {
-	var all []string
+	var assignments []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if settings[name] > 0 {
-			all = append(all, fmt.Sprintf("vm.%s=%d", name, settings[name]))
+			assignments = append(assignments, fmt.Sprintf("vm.%s=%d", name, settings[name]))
 		}
 	}
-	return strings.Join(all, ", ")
+	return strings.Join(assignments, ", ")
 }
 
 // volumeLine returns the path, file system, device, free space and durability. A long path is truncated.
@@ -133,20 +135,23 @@ func deviceName(v system.Volume) string { return cmp.Or(v.Device.Source, v.Devic
 
 // streamNouns name a stream of each kind.
 var streamNouns = map[string]string{
-	workload.KindStream: "stream", workload.KindWorkQueue: "work queue", workload.KindInterest: "interest stream",
-	workload.KindKV: "KV bucket",
+	workload.KindStream:    "stream",
+	workload.KindWorkQueue: "work queue",
+	workload.KindInterest:  "interest stream",
+	workload.KindKV:        "KV bucket",
 }
 
 // workloadLines returns a line for each stream group, without the settings that have their defaults.
 func workloadLines(w workload.Workload) (lines page.Lines) {
 	name := "Workload"
 	for i, g := range w.Streams {
-		lines.Add(name, strings.TrimPrefix(w.Subject(i)+": ", ": ")+describeGroup(g))
-		name = ""
+		lines.Add(name, withSubject(w.Subject(i), describeGroup(g)))
+		name = "" // only the first line is labeled
 	}
 	return lines
 }
 
+// describeGroup returns a text such as "1,000 msg/s, 1 KiB, 4 streams (R3), 43 consumers (fan-out 1)".
 func describeGroup(g workload.StreamGroup) string {
 	details := fmt.Sprint("R", g.Replicas)
 	if g.Async() {
@@ -179,8 +184,9 @@ func describeGroup(g workload.StreamGroup) string {
 	if size > 0 {
 		parts = append(parts, formatBytes(int64(size))+" stored")
 	}
-	const minOverhead = 100 << 20 // that is worth a mention
-	if store := g.StoreSize(); store > size+max(size/10, minOverhead) {
+	// The size on disk is worth a mention only if it exceeds the stored size by both a tenth and 100 MiB.
+	minOverhead := max(size/10, 100<<20)
+	if store := g.StoreSize(); store > size+minOverhead {
 		parts = append(parts, "up to "+formatBytes(int64(store))+" on disk")
 	}
 	if window := g.Config.DuplicateWindow; window > 0 {

@@ -17,45 +17,56 @@ import (
 	"storebench/results/evaluate"
 )
 
-// writeJUnit writes a test suite per step and a test case per finding. A failed threshold is a
-// failure and an inconclusive one an error. Unless warnings fail the exit code, one passes if it was measured, and is
-// skipped if it is undecided.
+// writeJUnit writes a test suite for each step, with a test case for each finding. The baseline has its own
+// suite.
 func (r Check) writeJUnit(w io.Writer, o Options) error {
-	run, class := r.Run, "storebench."+r.Run.Profile.Name
-	suites := junit.Testsuites{Name: "storebench " + run.Profile.Name}
+	class := "storebench." + r.Run.Profile.Name
+	suites := junit.Testsuites{Name: "storebench " + r.Run.Profile.Name}
 	findings := slices.DeleteFunc(slices.Clone(r.Verdict.Findings), func(f evaluate.Finding) bool {
-		return f.Rule == evaluate.RuleBaseline // the baseline has a suite of its own
+		return f.Rule == evaluate.RuleBaseline
 	})
-	for _, group := range results.GroupBy(findings, r.stepOf) {
-		suite, seconds := r.newJUnitSuite(r.stepOf(group[0])), 0.0
-		for _, f := range group {
+	for _, ofStep := range results.GroupBy(findings, r.stepOf) {
+		suite := r.newJUnitSuite(r.stepOf(ofStep[0]))
+		var seconds float64
+		for _, f := range ofStep {
 			suite.AddTestcase(r.junitCase(class, f, o))
 			seconds = max(seconds, f.Readings.Elapsed())
 		}
-		suite.ID, suite.Time = len(suites.Suites), junitTime(seconds)
-		suites.AddSuite(suite)
+		suite.Time = junitTime(seconds)
+		addSuite(&suites, suite)
 	}
-	if run.Baseline != nil {
-		suite := r.newJUnitSuite("baseline")
-		suite.ID, suite.Time = len(suites.Suites), "0"
-		summary := r.describeBaseline()
-		if f := r.findingOf(evaluate.RuleBaseline); f != nil {
-			summary = withPeriod(describe(run, *f).summary()) + " " + summary
-		}
-		for _, testcase := range r.baselineComparison().junitGateCases(class+".baseline", summary, o) {
-			suite.AddTestcase(testcase)
-		}
-		suites.AddSuite(suite)
+	if r.Run.Baseline != nil {
+		addSuite(&suites, r.junitBaselineSuite(class, o))
 	}
-	// A run may not pass although no test case fails.
+
+	// The verdict gets a test case if the test cases so far do not explain it.
 	status := r.Verdict.Status
-	if status > results.Warn && suites.Failures+suites.Errors == 0 || status == results.Incomplete {
+	failsWithoutCase := status > results.Warn && suites.Failures+suites.Errors == 0
+	if failsWithoutCase || status == results.Incomplete {
 		suite := r.newJUnitSuite("run")
-		suite.ID, suite.Time = len(suites.Suites), "0"
 		suite.AddTestcase(junitStatusCase(class, "all thresholds were evaluated", status, r.describeVerdict(), o))
-		suites.AddSuite(suite)
+		addSuite(&suites, suite)
 	}
 	return writeSuites(w, suites)
+}
+
+// junitBaselineSuite returns the test suite of the regression gate.
+func (r Check) junitBaselineSuite(class string, o Options) junit.Testsuite {
+	summary := r.describeBaseline()
+	if f := r.findingOf(evaluate.RuleBaseline); f != nil {
+		summary = withPeriod(describe(r.Run, *f).summary()) + " " + summary
+	}
+	suite := r.newJUnitSuite("baseline")
+	for _, testcase := range r.baselineComparison().junitGateCases(class+".baseline", summary, o) {
+		suite.AddTestcase(testcase)
+	}
+	return suite
+}
+
+// addSuite appends suite to suites, with the next ID.
+func addSuite(suites *junit.Testsuites, suite junit.Testsuite) {
+	suite.ID = len(suites.Suites)
+	suites.AddSuite(suite)
 }
 
 // stepOf returns the name of the step that a finding is about, or "overall".
@@ -63,26 +74,35 @@ func (r Check) stepOf(f evaluate.Finding) string {
 	return cmp.Or(r.Run.StepOf(f.Metric()).Name, "overall")
 }
 
+// newJUnitSuite returns a suite without test cases, whose properties identify the run.
 func (r Check) newJUnitSuite(name string) junit.Testsuite {
-	run, suite := r.Run, junit.Testsuite{Name: sanitize(name), Package: "storebench"}
+	run := r.Run
+	suite := junit.Testsuite{Name: sanitize(name), Package: "storebench", Time: "0"}
 	suite.SetTimestamp(run.Started.UTC())
-	for _, p := range [][2]string{
-		{"run", run.ID},
-		{"verdict", statusLabel(r.Verdict.Status)},
-		{"profile", run.Profile.ID()},
-		{"volume", run.Volume.Path},
-		{"file-system", run.Volume.FileSystem},
-		{"nats-server", run.Tool.NATSServer},
-		{"labels", joinLabels(run.Labels)},
-	} {
-		if p[1] != "" {
-			suite.AddProperty(p[0], sanitize(p[1]))
+	addProperty := func(name, value string) {
+		if value != "" {
+			suite.AddProperty(name, sanitize(value))
 		}
 	}
+	addProperty("run", run.ID)
+	addProperty("verdict", statusLabel(r.Verdict.Status))
+	addProperty("profile", run.Profile.ID())
+	addProperty("volume", run.Volume.Path)
+	addProperty("file-system", run.Volume.FileSystem)
+	addProperty("nats-server", run.Tool.NATSServer)
+	addProperty("labels", joinLabels(run.Labels))
 	return suite
 }
 
 // junitCase returns the test case of a finding. CI systems group it by class and step.
+//
+//	finding                      test case   with WarningsFail
+//	passed                       passes      passes
+//	warned                       passes      failure
+//	undecided                    skipped     error
+//	inconclusive, not measured   error       error
+//	failed                       failure     failure
+//	its step did not run         skipped     skipped
 func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Testcase {
 	d := describe(r.Run, f)
 	c := junit.Testcase{
@@ -115,16 +135,16 @@ func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Test
 	return c
 }
 
-// writeJUnit writes a test suite per storage class, or per candidate without that label. A test
-// against a reference has one suite.
+// writeJUnit writes a single test suite for a comparison with a reference. For a ranking, it writes a suite
+// for each storage class, and for each candidate that has no storage-class label.
 func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 	suites := junit.Testsuites{Name: "storebench"}
 	add := func(name string, cases ...junit.Testcase) {
-		suite := junit.Testsuite{Name: sanitize(name), Package: "storebench", ID: len(suites.Suites), Time: "0"}
+		suite := junit.Testsuite{Name: sanitize(name), Package: "storebench", Time: "0"}
 		for _, testcase := range cases {
 			suite.AddTestcase(testcase)
 		}
-		suites.AddSuite(suite)
+		addSuite(&suites, suite)
 	}
 	if c.Reference != "" {
 		summary := "Compared " + c.comparedMetrics() + ". " + c.conclusion()
@@ -135,25 +155,33 @@ func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 	for _, group := range results.GroupBy(c.Candidates, suiteName) {
 		var cases []junit.Testcase
 		for _, candidate := range group {
-			class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
-			cases = append(cases,
-				junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o))
-			for _, f := range candidate.Findings {
-				cases = append(cases, Check{Run: runOfFinding(candidate, f)}.junitCase(class, f, o))
-			}
+			cases = append(cases, junitCandidateCases(candidate, o)...)
 		}
 		add(suiteName(group[0]), cases...)
 	}
 	// Mixed workloads can decide the status although every candidate passes.
 	whole := junitStatusCase("storebench", "comparison", *c.Status, c.conclusion(), o)
-	if suites.Failures+suites.Errors == 0 && (whole.Failure != nil || whole.Error != nil) {
+	candidatesPass := suites.Failures+suites.Errors == 0
+	wholeFails := whole.Failure != nil || whole.Error != nil
+	if candidatesPass && wholeFails {
 		add("comparison", whole)
 	}
 	return writeSuites(w, suites)
 }
 
-// junitGateCases returns a test case for the regression gate as a whole, with summary as its message, and one for each
-// compared metric. A pass that could hide a regression is skipped.
+// junitCandidateCases returns a test case for the verdict of a candidate, and one for each of its findings.
+func junitCandidateCases(candidate *compare.Candidate, o Options) []junit.Testcase {
+	class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
+	cases := []junit.Testcase{junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o)}
+	for _, f := range candidate.Findings {
+		check := Check{Run: runOfFinding(candidate, f)}
+		cases = append(cases, check.junitCase(class, f, o))
+	}
+	return cases
+}
+
+// junitGateCases returns a test case for the regression gate as a whole, with summary as its message, and one
+// for each compared metric. A pass that could hide a regression is skipped.
 func (c Comparison) junitGateCases(class, summary string, o Options) []junit.Testcase {
 	newCase := func(name string, status results.Status, message string, blind bool) junit.Testcase {
 		testcase := junitStatusCase(class, sanitize(name), status, message, o)
@@ -167,15 +195,19 @@ func (c Comparison) junitGateCases(class, summary string, o Options) []junit.Tes
 		return []junit.Testcase{newCase("no regression", results.Pass, summary+" No gate was set.", true)}
 	}
 	cases := []junit.Testcase{newCase("no regression", *c.Status, summary, len(c.Blind()) > 0)}
-	for _, x := range c.Changes {
-		name := c.changeName(x)
-		message := fmt.Sprintf("%s, allowed %s, noise %s", describeChange(name, x), formatAllowed(*c.Threshold), formatNoise(x))
-		blind := x.Blind(*c.Threshold)
+	for _, change := range c.Changes {
+		name := c.changeName(change)
+		message := fmt.Sprintf("%s, allowed %s, noise %s",
+			describeChange(name, change), formatAllowed(*c.Threshold), formatNoise(change))
+		blind := change.Blind(*c.Threshold)
 		if blind {
-			message = withDetail("blind", blindReason(x)) + ": " + message
+			message = withDetail("blind", blindReason(change)) + ": " + message
 		}
-		status := cmp.Or(x.Status, new(results.Inconclusive))
-		cases = append(cases, newCase("no regression in "+name, *status, message, blind))
+		status := results.Inconclusive
+		if change.Status != nil {
+			status = *change.Status
+		}
+		cases = append(cases, newCase("no regression in "+name, status, message, blind))
 	}
 	return cases
 }

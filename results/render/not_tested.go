@@ -12,12 +12,20 @@ import (
 	"storebench/results/system"
 )
 
-// notTested lists the risks that the run did not cover, such as power loss.
+// notTested lists the risks that the run did not cover, such as power loss. The list ends with a period.
 func (r Check) notTested() string {
-	run := r.Run
-	if run.Cluster != nil {
-		return strings.Join(append(clusterNotTested(run), quietGroupsNotTested(run)...), ", ") + "."
+	var items []string
+	if r.Run.Cluster != nil {
+		items = slices.Concat(clusterNotTested(r.Run), quietGroupsNotTested(r.Run))
+	} else {
+		items = r.volumeNotTested()
 	}
+	return strings.Join(items, ", ") + "."
+}
+
+// volumeNotTested lists what the check of a volume did not cover.
+func (r Check) volumeNotTested() []string {
+	run := r.Run
 	items := quietGroupsNotTested(run)
 	if !r.ranWorkload() {
 		items = append(items, "the workload")
@@ -50,14 +58,15 @@ func (r Check) notTested() string {
 	} else {
 		items = append(items, "network")
 	}
-	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
+	return append(items, run.Workload.NotCovered()...)
 }
 
 // startupNotTested lists the start-up times that a run lacks.
 func startupNotTested(run *results.Run) []string {
 	const afterCrash = "start-up after a crash and full scans"
-	switch unknown := unknownSizes(run.Workload); {
-	case run.StepOf(metrics.Startup).Name == "":
+	unknown := unknownSizes(run.Workload)
+	switch {
+	case !hasStep(run, metrics.Startup):
 		return []string{"start-up"}
 	case len(run.Workload.Streams) == 1 && unknown != nil:
 		return []string{afterCrash + " (use --stored)"}
@@ -84,14 +93,19 @@ func hasColdReaders(w workload.Workload) bool {
 	})
 }
 
-// quietGroupsNotTested names the operations that were measured for some stream groups, but not for one whose rate is
-// too low for a message to be due.
+// quietGroupsNotTested lists the operations that were not measured for a stream group, because its rate is so
+// low that no message was due during the run.
 func quietGroupsNotTested(run *results.Run) (items []string) {
 	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.PublishAck} {
 		readings := run.Rounds.Readings(m)
-		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
+		// A reading without a subject covers all groups. A cluster that did not start has only such a
+		// reading.
+		measuredByGroup := len(readings) > 0 && len(readings.Of("")) == 0
+		if !measuredByGroup {
+			continue
+		}
 		for _, g := range run.Workload.Streams {
-			if byGroup && g.Rate > 0 && len(readings.Of(g.Name)) == 0 {
+			if g.Rate > 0 && len(readings.Of(g.Name)) == 0 {
 				items = append(items, withDetail(m.Title()+" of "+g.Name, "no message was due"))
 			}
 		}
@@ -102,34 +116,39 @@ func quietGroupsNotTested(run *results.Run) (items []string) {
 // volumeCaveats explains what the check of a volume cannot show, whatever its verdict.
 func volumeCaveats(run *results.Run) []string {
 	if run.Cluster != nil {
-		return nil // the summary lists them all
+		return nil // clusterNotTested has all caveats of a running cluster
 	}
 	longer := "--profile soak"
 	if run.Profile.Soak {
 		longer = "a longer --duration"
 	}
 	took := formatWholeSeconds(run.Since(run.Ended))
-	all := []string{
+	items := []string{
 		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
 		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
 	}
-	var written units.Size
-	canary := run.StepOf(metrics.IOStall).Name // it saw the same bytes
+	if written := bytesWritten(run); written > 0 && !run.Profile.Soak {
+		items = append(items,
+			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
+	}
+	if run.Volume.Device.Name == "" {
+		items = append(items, "causes below the file system: this volume has no block device in /proc/diskstats")
+	}
+	if run.TestCluster != nil {
+		return append(items,
+			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
+	}
+	return append(items, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
+}
+
+// bytesWritten returns the bytes that the device wrote during the rounds of a run.
+func bytesWritten(run *results.Run) (written units.Size) {
+	// The canary runs alongside the other steps, so its rounds would count the same bytes again.
+	canary := run.StepOf(metrics.IOStall).Name
 	for _, r := range run.Rounds {
 		if d := r.System.Device; d != nil && r.Step != canary {
 			written += units.Size(d.WrittenBytes)
 		}
 	}
-	if written > 0 && !run.Profile.Soak {
-		all = append(all,
-			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
-	}
-	if run.Volume.Device.Name == "" {
-		all = append(all, "causes below the file system: this volume has no block device in /proc/diskstats")
-	}
-	if run.TestCluster != nil {
-		return append(all,
-			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
-	}
-	return append(all, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
+	return written
 }

@@ -49,22 +49,22 @@ func (r Check) allNotes() []string {
 	return unique(notes)
 }
 
-// stepNotes returns the warnings of the rounds and what the time limit cut short, each text once with the
-// names of its steps.
+// stepNotes returns the warnings of the rounds, and what the time limit cut short. Each text appears once,
+// after the steps that have it. name returns the display name of a step.
 func stepNotes(rec *results.Recording, name func(step string) string) (lines []string) {
 	type note struct{ step, text string }
-	var all []note
+	var notes []note
 	for _, r := range rec.Rounds {
 		for _, warning := range r.Warnings {
-			all = append(all, note{name(r.Step), warning})
+			notes = append(notes, note{name(r.Step), warning})
 		}
 	}
 	for _, in := range rec.Incidents {
 		if in.Kind == results.OutOfTime {
-			all = append(all, note{name(in.Step), in.Detail})
+			notes = append(notes, note{name(in.Step), in.Detail})
 		}
 	}
-	for _, same := range results.GroupBy(unique(all), func(n note) string { return n.text }) {
+	for _, same := range results.GroupBy(unique(notes), func(n note) string { return n.text }) {
 		var steps []string
 		for _, n := range same {
 			steps = append(steps, n.step)
@@ -78,45 +78,21 @@ func stepNotes(rec *results.Recording, name func(step string) string) (lines []s
 func assumptions(w workload.Workload) []string {
 	var fanout string
 	if unfiltered, assumption := withoutFilters(w); assumption != "" {
-		fanout = fmt.Sprintf("%s, the workload needs about %s write IOPS", assumption, formatCount(unfiltered.Demand().WriteIOPS))
+		iops := formatCount(unfiltered.Demand().WriteIOPS)
+		fanout = fmt.Sprintf("%s, the workload needs about %s write IOPS", assumption, iops)
 	}
 	return unique(slices.Concat([]string{fanout}, modelAssumptions(w), []string{unlimitedGrowthNote(w)}))
 }
 
-// modelAssumptions returns the assumptions that are only notes in an order too.
+// modelAssumptions returns the notes on how w is modeled, which both a check and the requirements show.
 func modelAssumptions(w workload.Workload) (notes []string) {
 	var unlimited []string
 	for i, g := range w.Streams {
-		add := func(format string, args ...any) {
-			notes = append(notes, strings.TrimPrefix(w.Subject(i)+": ", ": ")+fmt.Sprintf(format, args...))
-		}
-		for _, c := range g.Consumers {
-			perStream := float64(c.Count) / float64(g.Count)
-			if most := math.Ceil(perStream); c.Fanout > most {
-				add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
-					c.Fanout, units.Plural(int(most), "consumer"))
-			}
+		for _, note := range groupAssumptions(g, w.Server) {
+			notes = append(notes, withSubject(w.Subject(i), note))
 		}
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
 			unlimited = append(unlimited, w.Subject(i))
-		}
-		switch atLimits, _ := g.LimitSize(); {
-		case g.Stored > 0 && g.Stored < g.Reserved():
-			add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
-				g.Stored.Human(), g.Reserved().Human())
-		case g.Stored > 0 && g.Stored < atLimits/2:
-			add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), atLimits.Human())
-		}
-		if g.Config.Compression == workload.CompressionS2 {
-			add("messages are assumed to be incompressible, so compression saves no I/O or space")
-		}
-		// FsyncPerMessage marks the versions before 2.15.
-		if w.Server.FsyncPerMessage && slices.Contains(g.NotCovered, "stream sources") {
-			add("nats-server %s may read all of a stream with sources at every start, which then takes as long as after "+
-				"a crash", w.Server.Version)
-		}
-		if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
-			add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
 		}
 	}
 	if unlimited != nil {
@@ -126,8 +102,48 @@ func modelAssumptions(w workload.Workload) (notes []string) {
 	return append(notes, randomReadNotes(w)...)
 }
 
-// withoutFilters returns w with every message delivered to all consumers of its stream, where the user gave no fan-out.
-// assumption begins a sentence on that. It is empty if this needs few more IOPS.
+// groupAssumptions returns the notes on how one stream group is modeled.
+func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []string) {
+	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	for _, c := range g.Consumers {
+		perStream := float64(c.Count) / float64(g.Count)
+		if maxFanout := math.Ceil(perStream); c.Fanout > maxFanout {
+			add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
+				c.Fanout, units.Plural(int(maxFanout), "consumer"))
+		}
+	}
+	sizeAtLimits, _ := g.LimitSize()
+	switch {
+	case g.Stored > 0 && g.Stored < g.Reserved():
+		add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
+			g.Stored.Human(), g.Reserved().Human())
+	case g.Stored > 0 && g.Stored < sizeAtLimits/2:
+		add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), sizeAtLimits.Human())
+	}
+	if g.Config.Compression == workload.CompressionS2 {
+		add("messages are assumed to be incompressible, so compression saves no I/O or space")
+	}
+	if mayScanSourcesAtStartup(server) && slices.Contains(g.NotCovered, "stream sources") {
+		add("nats-server %s may read all of a stream with sources at every start, which then takes as long as after "+
+			"a crash", server.Version)
+	}
+	if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
+		add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
+	}
+	return notes
+}
+
+// mayScanSourcesAtStartup reports whether the server may read all of a stream with sources when it starts, as
+// the versions before 2.15 do.
+func mayScanSourcesAtStartup(server workload.Server) bool {
+	// The scan is unrelated to fsyncs, but FsyncPerMessage is set for exactly these versions.
+	olderThan215 := server.FsyncPerMessage
+	return olderThan215
+}
+
+// withoutFilters returns a copy of w in which every consumer of a stream receives every message, except where
+// the user gave a fan-out. assumption is the start of a sentence on that case, for the caller to finish with
+// its cost. It is empty if the copy needs at most 20% more write IOPS.
 func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumption string) {
 	unfiltered = w.Clone()
 	var fanout float64
@@ -140,7 +156,8 @@ func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumpti
 			}
 		}
 	}
-	if unfiltered.Demand().WriteIOPS <= 1.2*w.Demand().WriteIOPS {
+	const minIOPSFactor = 1.2
+	if unfiltered.Demand().WriteIOPS <= minIOPSFactor*w.Demand().WriteIOPS {
 		return unfiltered, ""
 	}
 	assumption = "fan-out 1 is assumed; if consumers are unfiltered"

@@ -16,8 +16,8 @@ import (
 	"storebench/results/evaluate"
 )
 
-// describeMemory states the server's memory, the assumed access pattern, and the misses that follow from them. It
-// returns "" for a workload without random reads, to which they do not matter.
+// describeMemory states the server's memory, the assumed access pattern, and the resulting cache misses. It
+// returns "" for a workload without random reads, for which the memory does not matter.
 func describeMemory(w workload.Workload) string {
 	if !w.HasRandomReads() {
 		return ""
@@ -32,13 +32,14 @@ func describeMemory(w workload.Workload) string {
 	clauses := []string{memory}
 	for i, reads := range w.RandomReads() {
 		if reads.Rate() > 0 {
-			clauses = append(clauses, strings.TrimPrefix(w.Subject(i)+": ", ": ")+describeMisses(w.Streams[i], reads))
+			clauses = append(clauses, withSubject(w.Subject(i), describeMisses(w.Streams[i], reads)))
 		}
 	}
 	return strings.Join(clauses, "; ")
 }
 
-// describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4.0 MiB".
+// describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4.0
+// MiB".
 func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
 	size, known := g.WorkingSetSize()
 	set := formatBytes(int64(size))
@@ -66,8 +67,9 @@ func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
 func randomReadNotes(w workload.Workload) (notes []string) {
 	for i, g := range w.Streams {
 		if g.ServerGetRate() < g.GetRate {
-			notes = append(notes, fmt.Sprintf("%sthis server answers %s of the %s gets/s, as it does while one replica is down",
-				strings.TrimPrefix(w.Subject(i)+": ", ": "), units.Number(g.ServerGetRate()), units.Number(g.GetRate)))
+			note := fmt.Sprintf("this server answers %s of the %s gets/s, as it does while one replica is down",
+				units.Number(g.ServerGetRate()), units.Number(g.GetRate))
+			notes = append(notes, withSubject(w.Subject(i), note))
 		}
 	}
 	if w.PageCache() == 0 {
@@ -83,12 +85,14 @@ func describeWarmup(warmup workload.Warmup) string {
 	if warmup.Bytes < 1 {
 		return ""
 	}
+	seconds := units.RoundSignificant(max(1, warmup.Seconds), 2)
 	return fmt.Sprintf("After a reboot or a moved pod, the warm-up reads %s and takes about %s.",
-		formatBytes(int64(warmup.Bytes)), formatLongTime(units.RoundSignificant(max(1, warmup.Seconds), 2)))
+		formatBytes(int64(warmup.Bytes)), formatLongTime(seconds))
 }
 
-// describeRandomReadCause is describeCause for a miss that block loads explain. It reports whether they do.
-func (d *description) describeRandomReadCause(run *results.Run) bool {
+// describeRandomReadCause describes the cause of a finding if it is the blocks that gets and KV puts load.
+// Otherwise it changes nothing, and returns false.
+func (d *description) describeRandomReadCause(run *results.Run) (described bool) {
 	reads := evaluate.RandomReadsOf(run)
 	switch {
 	case d.Cause.Name == cause.CPUSpeed && d.AboutClients():
@@ -127,42 +131,55 @@ func (d *description) describeColdCache(run *results.Run, warmup workload.Warmup
 	d.fix += " (more memory does not help)"
 }
 
-// describeCacheMisses describes the cause and both fixes if random reads take most of what is short: the resource of a
-// share, or else the throughput. It reports whether they do.
-func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) bool {
-	w, demand := run.Workload, evaluate.DemandOf(&run.Recording)
-	part := use.Share()
-	switch d.Metric() {
-	case metrics.ThroughputShare:
-		return false
-	case metrics.IOPSShare:
-		part = demand.RandomReads / workload.RequestSize / (demand.ReadIOPS + demand.WriteIOPS)
-	case metrics.TotalThroughputShare:
-		part /= evaluate.TotalShare(d.Uses)
-	}
-	if part < 0.5 {
+// describeCacheMisses describes random reads as the cause of a finding, with two alternative fixes: more
+// memory or faster reads. If random reads are not the main cause, it changes nothing, and returns false. use
+// is the demand for cold blocks and the capacity that serves it.
+func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (described bool) {
+	const minFraction = 0.5
+	if d.randomReadFraction(run, use) < minFraction {
 		return false
 	}
-
-	required := capacity.Require(w, slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
+	shareThresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
 		return !t.Metric.Is(metrics.Share)
-	}))
-	d.cause = "random reads"
-	faster := fmt.Sprintf("use a volume with %s and %s IOPS",
-		formatValue(required.Throughput.Required, units.BytesPerSecond), formatCount(required.IOPS.Required))
-	evidence := "gets and KV puts need %s of cold blocks, and the volume reads %s"
-	if use.Capacity.Metric == metrics.BlockLoad {
-		evidence = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
-		// With so much of the volume unused, its latency or the CPUs limit the stream.
-		if use.Capacity.Value < evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value/2 {
-			faster = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
-				math.Ceil(2*use.Share()), formatValue(required.Throughput.Required, units.BytesPerSecond))
+	})
+	required := capacity.Require(run.Workload, shareThresholds)
+	throughput := formatValue(required.Throughput.Required, units.BytesPerSecond)
+
+	evidenceFormat := "gets and KV puts need %s of cold blocks, and the volume reads %s"
+	fasterReads := fmt.Sprintf("use a volume with %s and %s IOPS", throughput, formatCount(required.IOPS.Required))
+	limitedByOneStream := use.Capacity.Metric == metrics.BlockLoad
+	if limitedByOneStream {
+		evidenceFormat = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
+		// If the stream uses less than half of the volume's throughput, latency or the CPUs limit it, and
+		// more throughput alone would not help.
+		volumeThroughput := evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value
+		if use.Capacity.Value < volumeThroughput/2 {
+			streamFactor := math.Ceil(2 * use.Share()) // so that each stream is at most half busy
+			fasterReads = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
+				streamFactor, throughput)
 		}
 	}
-	d.evidence = []string{fmt.Sprintf(evidence,
+	d.cause = "random reads"
+	d.evidence = []string{fmt.Sprintf(evidenceFormat,
 		formatValue(use.Demand, units.BytesPerSecond), formatValue(use.Capacity.Value, units.BytesPerSecond))}
-	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + faster
+	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + fasterReads
 	return true
+}
+
+// randomReadFraction returns how much random reads contribute to a finding, where 1 is all of it. For a
+// share, that is their part of the share. For a latency or a backlog, it is their share of the read capacity.
+func (d description) randomReadFraction(run *results.Run, use evaluate.Use) float64 {
+	switch d.Metric() {
+	case metrics.ThroughputShare: // this share leaves out random reads
+		return 0
+	case metrics.IOPSShare:
+		demand := evaluate.DemandOf(&run.Recording)
+		randomReadIOPS := demand.RandomReads / workload.RequestSize
+		return randomReadIOPS / (demand.ReadIOPS + demand.WriteIOPS)
+	case metrics.TotalThroughputShare:
+		return use.Share() / evaluate.TotalShare(d.Uses)
+	}
+	return use.Share()
 }
 
 // describeMemoryToCache formats capacity.Requirements.Memory.

@@ -47,11 +47,11 @@ type summaryJSON struct {
 // metricsJSON has the measure.Percentiles of each latency, and the median of each other metric.
 type metricsJSON map[metrics.Metric]any
 
-func (all metricsJSON) add(m metrics.Metric, readings measure.Readings) {
+func (byMetric metricsJSON) add(m metrics.Metric, readings measure.Readings) {
 	if m.Is(metrics.Histogram) {
-		all[m] = readings.Percentiles()
+		byMetric[m] = readings.Percentiles()
 	} else if len(readings.Values()) > 0 {
-		all[m] = readings.Median()
+		byMetric[m] = readings.Median()
 	}
 }
 
@@ -71,7 +71,8 @@ type clusterJSON struct {
 	Cause   *cause.Cause `json:"cause"` // of the most severe problem
 }
 
-// thresholdJSON passes if "Value Op Warn" and "Value Op Fail" hold with confidence.
+// thresholdJSON is the outcome of the thresholds on one statistic and subject. It passes if Value satisfies
+// Op against both Warn and Fail. Either may be null.
 type thresholdJSON struct {
 	ID      string           `json:"id"`
 	Subject string           `json:"subject,omitempty"`
@@ -87,14 +88,24 @@ type thresholdJSON struct {
 }
 
 func (r Check) summary() summaryJSON {
-	run, v := r.Run, r.Verdict
+	run := r.Run
+	v := r.Verdict
 	s := summaryJSON{
-		Verdict: v.Status, explanation: r.explain(), ID: run.ID, Started: run.Started,
-		Duration: run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
-		Profile:  run.Profile.Name, Labels: run.Labels, Workload: run.Workload,
-		Headroom: v.Headroom, Resources: append([]evaluate.Headroom{}, v.Resources...), Demand: v.Demand,
-		Notes: r.mainNotes(), Thresholds: thresholdsJSON(v), SkippedSteps: unique(run.SkippedSteps()),
-		Baseline: run.Baseline,
+		Verdict:      v.Status,
+		explanation:  r.explain(),
+		ID:           run.ID,
+		Started:      run.Started,
+		Duration:     run.Ended.Sub(run.Started).Round(time.Millisecond).Seconds(),
+		Profile:      run.Profile.Name,
+		Labels:       run.Labels,
+		Workload:     run.Workload,
+		Headroom:     v.Headroom,
+		Resources:    append([]evaluate.Headroom{}, v.Resources...), // [] rather than null
+		Demand:       v.Demand,
+		Notes:        r.mainNotes(),
+		Thresholds:   thresholdsJSON(v),
+		SkippedSteps: unique(run.SkippedSteps()),
+		Baseline:     run.Baseline,
 	}
 	s.Workload.Server.Version = serverVersion(run)
 	s.addMetrics(run.Rounds)
@@ -105,23 +116,40 @@ func (r Check) summary() summaryJSON {
 		}
 		return s
 	}
-	s.Volume = volumeJSON{
-		run.Volume.Path, run.Volume.FileSystem, deviceName(run.Volume), run.Volume.AvailableBytes,
-		v.Durability, run.Volume.Durability.Reason, v.NoopSyncTested,
+	s.Volume = r.volumeSummary()
+	return s
+}
+
+func (r Check) volumeSummary() volumeJSON {
+	volume := r.Run.Volume
+	s := volumeJSON{
+		Path:             volume.Path,
+		FileSystem:       volume.FileSystem,
+		Device:           deviceName(volume),
+		FreeBytes:        volume.AvailableBytes,
+		Durability:       r.Verdict.Durability,
+		DurabilityReason: volume.Durability.Reason,
+		NoopSyncTested:   r.Verdict.NoopSyncTested,
 	}
-	for _, f := range v.Findings {
-		if f.Rule == evaluate.RuleNoopSync && v.Durability != run.Volume.Durability.State {
-			s.Volume.DurabilityReason = describe(run, f).reasons[0]
+	// If a no-op fsync changed the durability, the reason of the volume's classification no longer applies.
+	durabilityChanged := r.Verdict.Durability != volume.Durability.State
+	for _, f := range r.Verdict.Findings {
+		if f.Rule == evaluate.RuleNoopSync && durabilityChanged {
+			s.DurabilityReason = describe(r.Run, f).reasons[0]
 		}
 	}
 	return s
 }
 
-// addMetrics sets Metrics, Groups and Servers. The latencies of the subjects are also pooled.
+// addMetrics sets Metrics, Groups and Servers. A latency that has subjects also appears in Metrics, pooled
+// over all of them.
 func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
-	s.Metrics, s.Groups, s.Servers = metricsJSON{}, map[string]metricsJSON{}, map[string]metricsJSON{}
+	s.Metrics = metricsJSON{}
+	s.Groups = map[string]metricsJSON{}
+	s.Servers = map[string]metricsJSON{}
 	for _, m := range rounds.Metrics() {
-		readings, bySubject := rounds.Readings(m), s.Groups
+		readings := rounds.Readings(m)
+		bySubject := s.Groups
 		if m.Is(metrics.PerServer) {
 			bySubject = s.Servers
 		}
@@ -140,7 +168,7 @@ func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
 
 // thresholdsJSON has an element for each statistic and subject that has a threshold.
 func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
-	all := []thresholdJSON{}
+	thresholds := []thresholdJSON{}
 	for _, same := range results.GroupBy(v.Findings, statisticKey) {
 		f := slices.MinFunc(same, evaluate.BySeverity)
 		if f.Threshold == nil || f.Outcome == evaluate.Skipped {
@@ -154,14 +182,13 @@ func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
 			t.Cause = f.Cause.Name
 		}
 		for _, other := range same {
-			switch {
-			case other.Threshold.Level == profiles.LevelWarn:
+			if other.Threshold.Level == profiles.LevelWarn {
 				t.Warn = &other.Threshold.Value
-			default:
+			} else {
 				t.Fail = &other.Threshold.Value
 			}
 		}
-		all = append(all, t)
+		thresholds = append(thresholds, t)
 	}
-	return all
+	return thresholds
 }
