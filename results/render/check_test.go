@@ -243,7 +243,8 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 		}
 	}
 	hung := hungRun(t)
-	if hung.Host.OS = "windows"; NewCheck(hung).Verdict.Status != results.Fail {
+	hung.Host.OS = "windows"
+	if NewCheck(hung).Verdict.Status != results.Fail {
 		t.Error("a hang must fail on every system")
 	}
 }

@@ -199,7 +199,8 @@ func TestFullScan(t *testing.T) {
 		90e9: "A full scan of the largest stream takes 840 s (14 min)",
 	} {
 		run := workloadRun(t)
-		if run.Workload.Streams[0].Stored = stored; stored > 0 {
+		run.Workload.Streams[0].Stored = stored
+		if stored > 0 {
 			runtest.AddScalar(run, metrics.FullScan, 840)
 		}
 		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want)

@@ -33,7 +33,8 @@ func TestAssumptions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := runtest.Workload()
 			w.Streams[0].Config.MaxBytes = 1 << 30
-			if tt.change(&w.Streams[0]); tt.second {
+			tt.change(&w.Streams[0])
+			if tt.second {
 				w.Streams[0].Name = "orders"
 				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})
 			}

@@ -18,7 +18,8 @@ func planRun(t testing.TB) *results.Plan {
 	trial := func(factor float64, sync workload.SyncInterval) results.Trial {
 		run, load := baseRun(t), factor
 		run.Workload = run.Workload.Scaled(factor)
-		if run.Workload.Server.SyncInterval = sync; sync == workload.SyncAlways {
+		run.Workload.Server.SyncInterval = sync
+		if sync == workload.SyncAlways {
 			load *= 4
 		}
 		addCapacity(t, run, 500, 125e6, load)

@@ -42,7 +42,8 @@ func TestJSON(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", fixture.name, err)
 		}
-		if want.Schema, want.Tool = results.Schema, want.Recording().Tool; want.Bench == nil {
+		want.Schema, want.Tool = results.Schema, want.Recording().Tool
+		if want.Bench == nil {
 			want.Verdict, want.Rules = &fixture.want, evaluate.Rules
 		}
 		if diff := cmp.Diff(want, got); diff != "" {

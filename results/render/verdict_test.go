@@ -71,7 +71,8 @@ func TestAlsoAfterHang(t *testing.T) {
 	}
 	run.Volume = baseRun(t).Volume
 	got := NewCheck(run).explain()
-	if checkContains(t, got.Cause, "I/O hang in step failover after 9 s", "process 4711"); got.Also != "" {
+	checkContains(t, got.Cause, "I/O hang in step failover after 9 s", "process 4711")
+	if got.Also != "" {
 		t.Errorf("Also = %q, want nothing", got.Also)
 	}
 }
