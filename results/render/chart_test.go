@@ -39,11 +39,6 @@ func leadText(t *testing.T, r Report) string {
 	return strings.TrimSpace(text)
 }
 
-func corpusCheck(t *testing.T, name string) Check {
-	t.Helper()
-	return NewCheck(runtest.Read(t, "../testdata/corpus/"+name+".json.zst"))
-}
-
 func TestFirstChartShowsTheDecidingFinding(t *testing.T) {
 	for name, want := range map[string][]string{
 		"healthy":           {"Latency by percentile", "p99 warns at 10 ms"},
@@ -147,7 +142,7 @@ func TestPlanChartsWhatSetItsLimit(t *testing.T) {
 }
 
 func TestBenchChartsEveryCell(t *testing.T) {
-	grid := runtest.ReadFile(t, "../../docs/samples/bench.json.zst").Bench
+	grid := sharedFile(t, "../../docs/samples/bench.json.zst").Bench
 	single := *grid
 	single.Cells = grid.Cells[:1]
 	for _, b := range []*results.Bench{grid, &single} {

@@ -59,22 +59,11 @@ func checkSummary(t *testing.T, r Check) {
 	}
 }
 
-// recordedFiles returns the paths of the corpus and of the samples.
-func recordedFiles(t *testing.T) []string {
-	t.Helper()
-	corpus, _ := filepath.Glob("../testdata/corpus/*.json.zst")
-	samples, _ := filepath.Glob("../../docs/samples/*.json.zst")
-	if len(corpus) == 0 || len(samples) == 0 {
-		t.Fatal("no recorded runs")
-	}
-	return append(corpus, samples...)
-}
-
 func TestRecordedRuns(t *testing.T) {
 	for _, path := range recordedFiles(t) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
-			report, _ := reportOf(runtest.ReadFile(t, path))
+			report, _ := reportOf(sharedFile(t, path))
 			checkText(t, "text", outputWith(t, report, "text", Options{Detail: Full, Histogram: true}))
 			r, ok := report.(Check)
 			if !ok {
@@ -86,6 +75,7 @@ func TestRecordedRuns(t *testing.T) {
 				t.Errorf("the summary has %d bytes, want under 20 kB", n)
 			}
 
+			r.Run = new(*r.Run) // a copy, since the file is shared
 			r.Run.Volume.Path = strings.Repeat("/long directory name", 20)
 			r.Run.Notes = slices.Repeat([]string{strings.Repeat("a long note ", 40)}, 10)
 			checkSummary(t, r)
@@ -251,7 +241,7 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 
 // The row, the headroom and the cause of a miss agree on its bounds.
 func TestRowHasBothLevels(t *testing.T) {
-	text := output(t, NewCheck(runtest.ReadFile(t, "../../docs/samples/slow.json.zst").Check), "text")
+	text := output(t, NewCheck(sharedFile(t, "../../docs/samples/slow.json.zst").Check), "text")
 	checkContains(t, strings.Join(strings.Fields(text), " "),
 		"< 100% (fails at 150%)", "warnings start at 100%", "(threshold < 150%)")
 }

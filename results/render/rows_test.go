@@ -51,15 +51,10 @@ func checkMarks(t *testing.T, r Check) {
 	}
 }
 
-func corpusRun(t *testing.T, name string) *results.Run {
-	t.Helper()
-	return runtest.Read(t, "../testdata/corpus/"+name+".json.zst")
-}
-
 func TestMarksAgreeWithVerdict(t *testing.T) {
 	runs := map[string]*results.Run{}
 	for _, path := range recordedFiles(t) {
-		runs[filepath.Base(path)] = runtest.ReadFile(t, path).Check
+		runs[filepath.Base(path)] = sharedFile(t, path).Check
 	}
 	for _, fixture := range fixtures {
 		runs[fixture.name] = fixture.make(t).Check
@@ -129,7 +124,7 @@ func TestEveryProblemMarksARow(t *testing.T) {
 }
 
 func TestRecurringStallsMarkTheStallRow(t *testing.T) {
-	run := corpusRun(t, "healthy")
+	run := runtest.Read(t, corpusPath("healthy"))
 	canary := run.Rounds.Readings(metrics.IOStall)[0]
 	canary.Latency.Stalls = []measure.Stall{{At: 21.5, Seconds: 1.5}, {At: 36.5, Seconds: 1.5}}
 	at := func(d time.Duration) string { return canary.Start.Add(d).UTC().Format(time.TimeOnly) }
@@ -155,7 +150,7 @@ func TestFailedOperationsAreNotShownAsLatency(t *testing.T) {
 }
 
 func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
-	run := corpusRun(t, "random-reads")
+	run := runtest.Read(t, corpusPath("random-reads"))
 	checkContains(t, output(t, NewCheck(run), "text"), "✓ max wait during warm-up")
 	for _, reading := range run.Rounds.Readings(metrics.BlockLoad) {
 		*reading.Value = 32e6 // the workload needs 29 MB/s

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/evaluate"
 )
@@ -57,7 +56,7 @@ func TestRecordedFilesMatchSchema(t *testing.T) {
 	t.Parallel()
 	schema := compileSchema(t)
 	for _, name := range []string{"check", "catchup", "election"} {
-		data, err := runtest.ReadFile(t, "../../docs/samples/"+name+".json.zst").Encode()
+		data, err := sharedFile(t, "../../docs/samples/"+name+".json.zst").Encode()
 		if err != nil {
 			t.Fatal(err)
 		}

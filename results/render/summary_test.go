@@ -7,13 +7,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/internal/metrics"
-	"storebench/internal/testutil/runtest"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
 func TestSummaryJSON(t *testing.T) {
-	data := output(t, NewCheck(runtest.Read(t, "../testdata/corpus/stall-5s.json.zst")), "summary")
+	data := output(t, corpusCheck(t, "stall-5s"), "summary")
 	var got struct {
 		Verdict    string
 		Metrics    map[string]json.RawMessage

@@ -105,7 +105,7 @@ func TestHeadlineAndPromise(t *testing.T) {
 		{"fsync.p50 < 1us", profiles.LevelFail, true, "missed your threshold fsync.p50 < 1", ""},
 		{"fsync.p50 < 1us", profiles.LevelFail, false, "cannot sustain", ""},
 	} {
-		run := runtest.Read(t, "../testdata/corpus/healthy.json.zst")
+		run := corpusRun(t, "healthy")
 		threshold := runtest.Threshold(t, tt.threshold, tt.level)
 		threshold.Custom = tt.custom
 		run.Thresholds = append(run.Thresholds, threshold)
