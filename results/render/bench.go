@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,29 +41,20 @@ func (r Bench) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, format == "text") })
 }
 
-// page has a table per probe, and the conclusions. These come first, except on a terminal, where they stay
-// next to the prompt.
+// page lays out a table for each probe, and the conclusions. The conclusions come first, except on a
+// terminal, where they come last so that they are next to the prompt.
 func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 	p := page.Page{Command: r.Volume.Path, Lines: r.header()}
 	if figures != nil {
 		title := page.Line{Name: "Benchmark", Value: "Latency distributions of nats-server's storage operations"}
 		p.Lines = slices.Insert(p.Lines, 0, title)
 	}
-	if o.Detail != Brief || !terminal {
-		for _, t := range r.tables {
-			part := benchTable(t)
-			part.Figure = figures.add(r.charts(t)...)
-			if o.Histogram {
-				part.Code = r.histograms(t)
-			}
-			p.Parts = append(p.Parts, part)
-		}
-		p.Parts = append(p.Parts, compositionParts(&r.Recording, figures)...)
-		for _, t := range r.tables {
-			p.Parts = append(p.Parts, folded(r.otherMeasurements(t))...)
-		}
+	brief := terminal && o.Detail == Brief
+	if !brief {
+		p.Parts = r.resultParts(figures, o)
 	}
-	conclusions, notes := page.BulletList("Conclusions", r.conclusions()...), page.BulletList("Notes", r.notes()...)
+	conclusions := page.BulletList("Conclusions", r.conclusions()...)
+	notes := page.BulletList("Notes", r.notes()...)
 	if terminal {
 		p.Parts = append(p.Parts, notes, conclusions)
 	} else {
@@ -73,14 +63,23 @@ func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 	return p
 }
 
-// otherMeasurements returns what the cells of t measured besides their latency.
-func (r Bench) otherMeasurements(t capacity.Table) page.Part {
-	p := measurementsPart(benchTitle(t)+": other measurements", axisHeaders(columnsOf(t))...)
-	for _, row := range t.Rows {
-		inTable := func(m metrics.Metric) bool { return m == t.Metric }
-		addMeasurements(&p, r.Rounds.OfStep(row.Step), inTable, axisCells(columnsOf(t), row)...)
+// resultParts returns the latency table of each probe with its charts, and then the other measurements.
+func (r Bench) resultParts(figures *chartSet, o Options) (parts []page.Part) {
+	for _, t := range r.tables {
+		part := benchTable(t)
+		if figures != nil {
+			part.Figure = figures.add(r.charts(t)...)
+		}
+		if o.Histogram {
+			part.Code = r.histograms(t)
+		}
+		parts = append(parts, part)
 	}
-	return p
+	parts = append(parts, compositionParts(&r.Recording, figures)...)
+	for _, t := range r.tables {
+		parts = append(parts, folded(r.otherMeasurements(t))...)
+	}
+	return parts
 }
 
 // cell returns the cell that a step measured, or the zero value.
@@ -96,7 +95,8 @@ func (r Bench) header() (lines page.Lines) {
 	lines.Add("Volume", volumeLine(r.Volume, r.Volume.Durability.State))
 	lines.Add("Server", fmt.Sprintf("nats-server %s, sync_interval=%s, %s",
 		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, units.Plural(r.Host.CPUs, "CPU")))
-	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Concurrency == 0 }) { // it runs the workload
+	runsWorkload := func(c results.Cell) bool { return c.Concurrency == 0 }
+	if slices.ContainsFunc(r.Cells, runsWorkload) {
 		lines = append(lines, workloadLines(r.Workload)...)
 	}
 	if len(r.Steps) > 0 {
@@ -106,132 +106,6 @@ func (r Bench) header() (lines page.Lines) {
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
 	lines.Add("", fmt.Sprintf("CPU = use of the CPUs that the cell could use; * from %.0f%%", 100*capacity.CPUBoundShare))
 	return lines
-}
-
-// axis is one of the settings of a cell.
-type axis struct {
-	name   string
-	text   func(results.Settings) string // "" if the setting does not affect the probe
-	number func(results.Settings) int    // nil for a setting that no chart has on its x axis
-}
-
-func numericAxis(name string, number func(results.Settings) int) axis {
-	text := func(s results.Settings) string { return strings.TrimPrefix(strconv.Itoa(number(s)), "0") }
-	return axis{name, text, number}
-}
-
-var axes = []axis{
-	numericAxis("concurrency", func(s results.Settings) int { return s.Concurrency }),
-	{name: "size", text: func(s results.Settings) string {
-		if s.Size == 0 {
-			return ""
-		}
-		return formatSize(s.Size)
-	}},
-	{name: "cipher", text: func(s results.Settings) string { return s.Cipher }},
-	numericAxis("semaphore", func(s results.Settings) int { return s.Semaphore }),
-}
-
-// varies reports whether the rows of t differ in a.
-func (a axis) varies(t capacity.Table) bool {
-	return slices.ContainsFunc(t.Rows, func(r capacity.Row) bool {
-		return a.text(r.Settings) != a.text(t.Rows[0].Settings)
-	})
-}
-
-// columnsOf returns the axes that are columns of t: those that vary, concurrency and the semaphore.
-func columnsOf(t capacity.Table) []axis {
-	return slices.DeleteFunc(slices.Clone(axes), func(a axis) bool {
-		return a.text(t.Rows[0].Settings) == "" || a.number == nil && !a.varies(t)
-	})
-}
-
-func axisHeaders(columns []axis) (headers []string) {
-	for _, a := range columns {
-		headers = append(headers, "#"+a.name)
-	}
-	return headers
-}
-
-func axisCells(columns []axis, row capacity.Row) (cells []string) {
-	for _, a := range columns {
-		cells = append(cells, a.text(row.Settings))
-	}
-	return cells
-}
-
-// cellName returns the settings in which a row differs from the others, such as "concurrency 4, semaphore 16",
-// except for the named ones.
-func cellName(t capacity.Table, row capacity.Row, except ...string) string {
-	var values []string
-	for _, a := range axes {
-		if a.varies(t) && !slices.Contains(except, a.name) {
-			values = append(values, a.name+" "+a.text(row.Settings))
-		}
-	}
-	return strings.Join(values, ", ")
-}
-
-// benchTitle names the operation of a table.
-func benchTitle(t capacity.Table) string {
-	if t.Metric == metrics.BlockWrite && t.Rows[0].Concurrency == 0 {
-		return "block write under the workload"
-	}
-	return t.Metric.Title()
-}
-
-// benchTable returns a table with one row per cell. Its title has the settings that they share.
-func benchTable(t capacity.Table) page.Part {
-	var shared []string
-	for _, a := range axes {
-		if value := a.text(t.Rows[0].Settings); value != "" && a.number == nil && !a.varies(t) {
-			shared = append(shared, a.name+" "+value)
-		}
-	}
-	if t.Metric == metrics.LastChecksum {
-		shared = append(shared, "cold cache")
-	}
-	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
-	columns, hasSemaphore := columnsOf(t), t.Rows[0].Semaphore > 0
-	if p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean"); hasSemaphore {
-		p.Columns = append(p.Columns, "#wait")
-	}
-	p.Columns = append(p.Columns, "#CPU")
-	for _, r := range t.Rows {
-		row := append(axisCells(columns, r), percentileCells(r.Latency)[:4]...)
-		row = append(row, rateCell(r), formatOptionalMillis(r.Mean))
-		if hasSemaphore {
-			row = append(row, formatOptionalMillis(r.SemaphoreWait))
-		}
-		p.Rows = append(p.Rows, append(row, cpuCell(r)))
-	}
-	return p
-}
-
-// cpuCell formats the share of its CPUs that a cell used, with a star if they were its limit.
-func cpuCell(r capacity.Row) string {
-	if r.CPUShare == nil {
-		return missing
-	}
-	text := fmt.Sprintf("%.0f%%", math.Floor(100**r.CPUShare))
-	if r.CPUBound() {
-		return "*" + text
-	}
-	return text
-}
-
-func rateCell(r capacity.Row) string {
-	if r.Rate == nil {
-		return missing
-	}
-	return units.Number(*r.Rate)
-}
-
-func formatOptionalMillis(seconds *float64) string {
-	if seconds == nil {
-		return missing
-	}
-	return formatMillis(*seconds)
 }
 
 // notes lists errors, missing cells and caveats, each once.
@@ -247,7 +121,7 @@ func (r Bench) notes() []string {
 		case results.Aborted:
 			add(in.Step + ": operations timed out; values marked > are lower bounds")
 		default:
-			add(strings.TrimPrefix(in.Step+": "+in.Detail, ": "))
+			add(withSubject(in.Step, in.Detail))
 		}
 	}
 	warm := func(r measure.Round) bool { return !r.System.Cache.Cold() }
@@ -263,17 +137,23 @@ func (r Bench) notes() []string {
 			}
 		}
 	}
-	return unique(append(notes, stepNotes(&r.Recording, func(step string) string { return r.cell(step).Probe })...))
+	probeOf := func(step string) string { return r.cell(step).Probe }
+	notes = append(notes, stepNotes(&r.Recording, probeOf)...)
+	return unique(notes)
 }
 
-// conclusions returns what a benchmark shows, and last, if it compared semaphore sizes, whether to keep the default.
+// conclusions returns what a benchmark shows. If it compared semaphore sizes, the last sentence recommends a
+// value for max_concurrent_io.
 func (r Bench) conclusions() []string {
 	sentences := []string{r.cpuConclusion(), r.semaphoreConclusion()}
-	if capacity.MostAffected(r.tables) != nil {
+	comparedSemaphores := capacity.MostAffected(r.tables) != nil
+	if comparedSemaphores {
 		size := capacity.RecommendedSemaphore(r.tables)
+		defaultSize := capacity.RecommendedSemaphore(nil)
 		advice := fmt.Sprintf("Set `max_concurrent_io: %d`.", size)
-		if size == capacity.RecommendedSemaphore(nil) {
-			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: `max_concurrent_io: %d`.", size)
+		if size == defaultSize {
+			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: "+
+				"`max_concurrent_io: %d`.", size)
 		}
 		sentences = append(sentences, advice)
 	}
@@ -283,44 +163,46 @@ func (r Bench) conclusions() []string {
 // semaphoreConclusion states whether the size of the I/O semaphore mattered. If so, the largest effect is
 // the evidence.
 func (r Bench) semaphoreConclusion() string {
-	e := capacity.MostAffected(r.tables)
-	if e == nil {
+	effect := capacity.MostAffected(r.tables)
+	if effect == nil {
 		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Semaphore > 0 }) {
 			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
 		}
 		return ""
 	}
-	t := r.tables[slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == e.Small.Probe })]
+	i := slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == effect.Small.Probe })
+	t := r.tables[i]
 	mean := func(row capacity.Row) string {
 		if row.Mean == nil || row.Latency.Incomplete > 0 {
 			return fmt.Sprint("unknown (timeouts) with ", row.Semaphore)
 		}
 		return fmt.Sprintf("%s ms with %d", formatMillis(*row.Mean), row.Semaphore)
 	}
-	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, e.Small, "semaphore"))
-	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(e.Small), mean(e.Large))
+	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
+	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(effect.Small), mean(effect.Large))
 	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
 	switch {
-	case e.Small.Latency.Count == 0:
+	case effect.Small.Latency.Count == 0:
 		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
-	case e.Outcome == capacity.SemaphoreInconclusive:
+	case effect.Outcome == capacity.SemaphoreInconclusive:
 		return inconclusive + evidence + ", but the rounds show no repeated wait for the semaphore. " +
 			"More `--rounds` may decide it."
-	case e.Outcome == capacity.SemaphoreMatters:
+	case effect.Outcome == capacity.SemaphoreMatters:
 		return "The I/O semaphore size matters: " + evidence + "."
 	}
 	return fmt.Sprintf("The I/O semaphore size did not matter %s. Rows may differ, "+
 		"but not by enough to delay Raft: no mean latency is both %d× as long and %.0f ms longer with %d than with %d.",
 		r.semaphoreLoads(), capacity.MinSemaphoreFactor, 1e3*capacity.MinSemaphoreDelay,
-		e.Small.Semaphore, e.Large.Semaphore)
+		effect.Small.Semaphore, effect.Large.Semaphore)
 }
 
-// semaphoreLoads names the loads of the cells that use the I/O semaphore, such as "at concurrency 1, 8 and 64".
+// semaphoreLoads names the loads of the cells that use the I/O semaphore, such as
+// "at concurrency 1, 8 and 64".
 func (r Bench) semaphoreLoads() string {
 	var levels, loads []string
 	for _, c := range r.Cells {
 		switch {
-		case c.Semaphore == 0:
+		case c.Semaphore == 0: // the probe does not use the semaphore
 		case c.Concurrency == 0:
 			loads = append(loads, "under the workload")
 		default:
@@ -363,9 +245,17 @@ type cellJSON struct {
 func (r Bench) summary() any {
 	byMetric := map[metrics.Metric][]cellJSON{}
 	for _, t := range r.tables {
-		for _, c := range t.Rows {
-			cell := cellJSON{c.Probe, c.Settings, c.Latency, c.Mean, c.Rate, c.SemaphoreWait, c.CPUShare, c.CPUBound()}
-			byMetric[t.Metric] = append(byMetric[t.Metric], cell)
+		for _, row := range t.Rows {
+			byMetric[t.Metric] = append(byMetric[t.Metric], cellJSON{
+				Probe:         row.Probe,
+				Settings:      row.Settings,
+				Percentiles:   row.Latency,
+				Mean:          row.Mean,
+				Rate:          row.Rate,
+				SemaphoreWait: row.SemaphoreWait,
+				CPUShare:      row.CPUShare,
+				CPUBound:      row.CPUBound(),
+			})
 		}
 	}
 	var semaphore *capacity.SemaphoreOutcome
@@ -373,8 +263,11 @@ func (r Bench) summary() any {
 		semaphore = &e.Outcome
 	}
 	return map[string]any{
-		"volume": r.Volume.Path, "metrics": byMetric, "io_semaphore": semaphore,
+		"volume":            r.Volume.Path,
+		"metrics":           byMetric,
+		"io_semaphore":      semaphore,
 		"max_concurrent_io": capacity.RecommendedSemaphore(r.tables),
-		"conclusions":       r.conclusions(), "notes": r.notes(),
+		"conclusions":       r.conclusions(),
+		"notes":             r.notes(),
 	}
 }

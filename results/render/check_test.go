@@ -32,12 +32,12 @@ func checkSummary(t *testing.T, r Check) {
 	if len(r.Run.Rounds) > 0 {
 		starts = append(starts, "LATENCY ")
 	}
-	for _, f := range r.rows() {
+	for _, f := range r.rowFindings() {
 		if f.Metric() == metrics.IOStall && r.Verdict.Has(evaluate.RuleStalls) {
 			starts = append(starts, `[!?✗] I/O stall, max \(\d+ stalls\)`)
 			continue
 		}
-		title := withDetail(thresholdTitle(f), r.basis(f))
+		title := withDetail(thresholdTitle(f), r.titleDetail(f))
 		if f.Metric().Is(metrics.Operation) {
 			title = r.operationTitle(f.Metric(), f.Subject)
 		}
@@ -59,22 +59,11 @@ func checkSummary(t *testing.T, r Check) {
 	}
 }
 
-// recordedFiles returns the paths of the corpus and of the samples.
-func recordedFiles(t *testing.T) []string {
-	t.Helper()
-	corpus, _ := filepath.Glob("../testdata/corpus/*.json.zst")
-	samples, _ := filepath.Glob("../../docs/samples/*.json.zst")
-	if len(corpus) == 0 || len(samples) == 0 {
-		t.Fatal("no recorded runs")
-	}
-	return append(corpus, samples...)
-}
-
 func TestRecordedRuns(t *testing.T) {
 	for _, path := range recordedFiles(t) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
-			report, _ := reportOf(runtest.ReadFile(t, path))
+			report, _ := reportOf(sharedFile(t, path))
 			checkText(t, "text", outputWith(t, report, "text", Options{Detail: Full, Histogram: true}))
 			r, ok := report.(Check)
 			if !ok {
@@ -86,6 +75,7 @@ func TestRecordedRuns(t *testing.T) {
 				t.Errorf("the summary has %d bytes, want under 20 kB", n)
 			}
 
+			r.Run = new(*r.Run) // a copy, since the file is shared
 			r.Run.Volume.Path = strings.Repeat("/long directory name", 20)
 			r.Run.Notes = slices.Repeat([]string{strings.Repeat("a long note ", 40)}, 10)
 			checkSummary(t, r)
@@ -243,14 +233,15 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 		}
 	}
 	hung := hungRun(t)
-	if hung.Host.OS = "windows"; NewCheck(hung).Verdict.Status != results.Fail {
+	hung.Host.OS = "windows"
+	if NewCheck(hung).Verdict.Status != results.Fail {
 		t.Error("a hang must fail on every system")
 	}
 }
 
 // The row, the headroom and the cause of a miss agree on its bounds.
 func TestRowHasBothLevels(t *testing.T) {
-	text := output(t, NewCheck(runtest.ReadFile(t, "../../docs/samples/slow.json.zst").Check), "text")
+	text := output(t, NewCheck(sharedFile(t, "../../docs/samples/slow.json.zst").Check), "text")
 	checkContains(t, strings.Join(strings.Fields(text), " "),
 		"< 100% (fails at 150%)", "warnings start at 100%", "(threshold < 150%)")
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -50,22 +49,22 @@ func (r Check) allNotes() []string {
 	return unique(notes)
 }
 
-// stepNotes returns the warnings of the rounds and what the time limit cut short, each text once with the
-// names of its steps.
+// stepNotes returns the warnings of the rounds, and what the time limit cut short. Each text appears once,
+// after the steps that have it. name returns the display name of a step.
 func stepNotes(rec *results.Recording, name func(step string) string) (lines []string) {
 	type note struct{ step, text string }
-	var all []note
+	var notes []note
 	for _, r := range rec.Rounds {
 		for _, warning := range r.Warnings {
-			all = append(all, note{name(r.Step), warning})
+			notes = append(notes, note{name(r.Step), warning})
 		}
 	}
 	for _, in := range rec.Incidents {
 		if in.Kind == results.OutOfTime {
-			all = append(all, note{name(in.Step), in.Detail})
+			notes = append(notes, note{name(in.Step), in.Detail})
 		}
 	}
-	for _, same := range results.GroupBy(unique(all), func(n note) string { return n.text }) {
+	for _, same := range results.GroupBy(unique(notes), func(n note) string { return n.text }) {
 		var steps []string
 		for _, n := range same {
 			steps = append(steps, n.step)
@@ -79,45 +78,21 @@ func stepNotes(rec *results.Recording, name func(step string) string) (lines []s
 func assumptions(w workload.Workload) []string {
 	var fanout string
 	if unfiltered, assumption := withoutFilters(w); assumption != "" {
-		fanout = fmt.Sprintf("%s, the workload needs about %s write IOPS", assumption, formatCount(unfiltered.Demand().WriteIOPS))
+		iops := formatCount(unfiltered.Demand().WriteIOPS)
+		fanout = fmt.Sprintf("%s, the workload needs about %s write IOPS", assumption, iops)
 	}
 	return unique(slices.Concat([]string{fanout}, modelAssumptions(w), []string{unlimitedGrowthNote(w)}))
 }
 
-// modelAssumptions returns the assumptions that are only notes in an order too.
+// modelAssumptions returns the notes on how w is modeled, which both a check and the requirements show.
 func modelAssumptions(w workload.Workload) (notes []string) {
 	var unlimited []string
 	for i, g := range w.Streams {
-		add := func(format string, args ...any) {
-			notes = append(notes, strings.TrimPrefix(w.Subject(i)+": ", ": ")+fmt.Sprintf(format, args...))
-		}
-		for _, c := range g.Consumers {
-			perStream := float64(c.Count) / float64(g.Count)
-			if most := math.Ceil(perStream); c.Fanout > most {
-				add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
-					c.Fanout, units.Plural(int(most), "consumer"))
-			}
+		for _, note := range groupAssumptions(g, w.Server) {
+			notes = append(notes, withSubject(w.Subject(i), note))
 		}
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
 			unlimited = append(unlimited, w.Subject(i))
-		}
-		switch atLimits, _ := g.LimitSize(); {
-		case g.Stored > 0 && g.Stored < g.Reserved():
-			add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
-				g.Stored.Human(), g.Reserved().Human())
-		case g.Stored > 0 && g.Stored < atLimits/2:
-			add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), atLimits.Human())
-		}
-		if g.Config.Compression == workload.CompressionS2 {
-			add("messages are assumed to be incompressible, so compression saves no I/O or space")
-		}
-		// FsyncPerMessage marks the versions before 2.15.
-		if w.Server.FsyncPerMessage && slices.Contains(g.NotCovered, "stream sources") {
-			add("nats-server %s may read all of a stream with sources at every start, which then takes as long as after "+
-				"a crash", w.Server.Version)
-		}
-		if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
-			add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
 		}
 	}
 	if unlimited != nil {
@@ -127,8 +102,48 @@ func modelAssumptions(w workload.Workload) (notes []string) {
 	return append(notes, randomReadNotes(w)...)
 }
 
-// withoutFilters returns w with every message delivered to all consumers of its stream, where the user gave no fan-out.
-// assumption begins a sentence on that. It is empty if this needs few more IOPS.
+// groupAssumptions returns the notes on how one stream group is modeled.
+func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []string) {
+	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	for _, c := range g.Consumers {
+		perStream := float64(c.Count) / float64(g.Count)
+		if maxFanout := math.Ceil(perStream); c.Fanout > maxFanout {
+			add("fan-out %g exceeds the %s of one stream: a run delivers each message to at most that many",
+				c.Fanout, units.Plural(int(maxFanout), "consumer"))
+		}
+	}
+	sizeAtLimits, _ := g.LimitSize()
+	switch {
+	case g.Stored > 0 && g.Stored < g.Reserved():
+		add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
+			g.Stored.Human(), g.Reserved().Human())
+	case g.Stored > 0 && g.Stored < sizeAtLimits/2:
+		add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), sizeAtLimits.Human())
+	}
+	if g.Config.Compression == workload.CompressionS2 {
+		add("messages are assumed to be incompressible, so compression saves no I/O or space")
+	}
+	if mayScanSourcesAtStartup(server) && slices.Contains(g.NotCovered, "stream sources") {
+		add("nats-server %s may read all of a stream with sources at every start, which then takes as long as after "+
+			"a crash", server.Version)
+	}
+	if g.Replicas > workload.DefaultReplicas || g.Replicas == 2 {
+		add("%d replicas are modeled and tested as 3: this server stores one of each stream", g.Replicas)
+	}
+	return notes
+}
+
+// mayScanSourcesAtStartup reports whether the server may read all of a stream with sources when it starts, as
+// the versions before 2.15 do.
+func mayScanSourcesAtStartup(server workload.Server) bool {
+	// The scan is unrelated to fsyncs, but FsyncPerMessage is set for exactly these versions.
+	olderThan215 := server.FsyncPerMessage
+	return olderThan215
+}
+
+// withoutFilters returns a copy of w in which every consumer of a stream receives every message, except where
+// the user gave a fan-out. assumption is the start of a sentence on that case, for the caller to finish with
+// its cost. It is empty if the copy needs at most 20% more write IOPS.
 func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumption string) {
 	unfiltered = w.Clone()
 	var fanout float64
@@ -141,7 +156,8 @@ func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumpti
 			}
 		}
 	}
-	if unfiltered.Demand().WriteIOPS <= 1.2*w.Demand().WriteIOPS {
+	const minIOPSFactor = 1.2
+	if unfiltered.Demand().WriteIOPS <= minIOPSFactor*w.Demand().WriteIOPS {
 		return unfiltered, ""
 	}
 	assumption = "fan-out 1 is assumed; if consumers are unfiltered"
@@ -149,137 +165,4 @@ func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumpti
 		assumption += fmt.Sprintf(" (--fanout %.0f)", fanout)
 	}
 	return unfiltered, assumption
-}
-
-// notTested lists the risks that the run did not cover, such as power loss.
-func (r Check) notTested() string {
-	run := r.Run
-	if run.Cluster != nil {
-		return strings.Join(append(clusterNotTested(run), quietGroups(run)...), ", ") + "."
-	}
-	items := quietGroups(run)
-	if !r.ranWorkload() {
-		items = append(items, "the workload")
-	}
-	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
-		item := "no-op fsync"
-		if run.Volume.Device.Name == "" {
-			item += " (no device or FUSE daemon is visible)"
-		}
-		items = append(items, item)
-	}
-	if r.ranWorkload() && !hasOldReaders(run.Workload) {
-		items = append(items, "lagging or replaying consumers")
-	}
-	lacksGets := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && g.GetRate == 0 }
-	if r.ranWorkload() && slices.ContainsFunc(run.Workload.Streams, lacksGets) {
-		items = append(items, "KV gets (use --get-rate)")
-	}
-	items = append(items, startupNotTested(run)...)
-	if r.Verdict.Durability == system.DurabilityAssumed {
-		items = append(items, "power loss (so durability is only assumed)")
-	} else {
-		items = append(items, "power loss")
-	}
-	if !run.Profile.Soak {
-		items = append(items, "burst credits")
-	}
-	if run.TestCluster == nil {
-		items = append(items, "a cluster")
-	} else {
-		items = append(items, "network")
-	}
-	return strings.Join(append(items, run.Workload.NotCovered()...), ", ") + "."
-}
-
-// startupNotTested lists the start-up times that a run lacks.
-func startupNotTested(run *results.Run) []string {
-	const afterCrash = "start-up after a crash and full scans"
-	switch unknown := unknownSizes(run.Workload); {
-	case run.StepOf(metrics.Startup).Name == "":
-		return []string{"start-up"}
-	case len(run.Workload.Streams) == 1 && unknown != nil:
-		return []string{afterCrash + " (use --stored)"}
-	case unknown != nil:
-		return []string{afterCrash + " of " + strings.Join(unknown, " and ") + " (set stored)"}
-	}
-	return nil
-}
-
-// unknownSizes returns the names of the groups of w whose size is unknown.
-func unknownSizes(w workload.Workload) (names []string) {
-	for _, g := range w.Streams {
-		if _, known := g.FullSize(); !known {
-			names = append(names, g.Name)
-		}
-	}
-	return names
-}
-
-// hasOldReaders reports whether any consumer of w reads cold blocks.
-func hasOldReaders(w workload.Workload) bool {
-	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
-		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdRate(c) > 0 })
-	})
-}
-
-// quietGroups names the operations that were measured for some stream groups, but not for one whose rate is
-// too low for a message to be due.
-func quietGroups(run *results.Run) (items []string) {
-	for _, m := range []metrics.Metric{metrics.BlockWrite, metrics.PublishAck} {
-		readings := run.Rounds.Readings(m)
-		byGroup := len(readings) > 0 && len(readings.Of("")) == 0 // a cluster that did not start has one reading for all
-		for _, g := range run.Workload.Streams {
-			if byGroup && g.Rate > 0 && len(readings.Of(g.Name)) == 0 {
-				items = append(items, withDetail(m.Title()+" of "+g.Name, "no message was due"))
-			}
-		}
-	}
-	return items
-}
-
-// caveats explains what the check of a volume cannot show, whatever its verdict.
-func caveats(run *results.Run) []string {
-	if run.Cluster != nil {
-		return nil // the summary lists them all
-	}
-	longer := "--profile soak"
-	if run.Profile.Soak {
-		longer = "a longer --duration"
-	}
-	took := formatWholeSeconds(run.Since(run.Ended))
-	all := []string{
-		fmt.Sprintf("burst credits, throttling or noisy neighbors that appear only after %v (use %s)", took, longer),
-		"a cache that loses acknowledged writes on power loss (use storebench powercut)",
-	}
-	var written units.Size
-	canary := run.StepOf(metrics.IOStall).Name // it saw the same bytes
-	for _, r := range run.Rounds {
-		if d := r.System.Device; d != nil && r.Step != canary {
-			written += units.Size(d.WrittenBytes)
-		}
-	}
-	if written > 0 && !run.Profile.Soak {
-		all = append(all,
-			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
-	}
-	if run.Volume.Device.Name == "" {
-		all = append(all, "causes below the file system: this volume has no block device in /proc/diskstats")
-	}
-	if run.TestCluster != nil {
-		return append(all,
-			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
-	}
-	return append(all, "Raft replication: this run used only nats-server's filestore code, without a test cluster")
-}
-
-// unique returns the first occurrence of each element, in order, without zero values. It is never nil.
-func unique[T comparable](all []T) []T {
-	var zero T
-	seen := map[T]bool{zero: true}
-	return slices.DeleteFunc(append([]T{}, all...), func(x T) bool {
-		duplicate := seen[x]
-		seen[x] = true
-		return duplicate
-	})
 }

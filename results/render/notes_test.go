@@ -33,7 +33,8 @@ func TestAssumptions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := runtest.Workload()
 			w.Streams[0].Config.MaxBytes = 1 << 30
-			if tt.change(&w.Streams[0]); tt.second {
+			tt.change(&w.Streams[0])
+			if tt.second {
 				w.Streams[0].Name = "orders"
 				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})
 			}
@@ -53,8 +54,8 @@ func TestQuietGroupIsNotTested(t *testing.T) {
 	run := groupsRun(t)
 	run.Workload.Streams = append(run.Workload.Streams,
 		workload.StreamGroup{Name: "tiny", Count: 1, Rate: 0.01}, workload.StreamGroup{Name: "idle", Count: 1})
-	if got, want := quietGroups(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
-		t.Errorf("quietGroups = %q, want %q", got, want)
+	if got, want := quietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
+		t.Errorf("quietGroupsNotTested = %q, want %q", got, want)
 	}
 	checkContains(t, NewCheck(run).notTested(), "block write of tiny")
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/evaluate"
 )
@@ -42,7 +41,8 @@ func TestJSON(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", fixture.name, err)
 		}
-		if want.Schema, want.Tool = results.Schema, want.Recording().Tool; want.Bench == nil {
+		want.Schema, want.Tool = results.Schema, want.Recording().Tool
+		if want.Bench == nil {
 			want.Verdict, want.Rules = &fixture.want, evaluate.Rules
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -56,7 +56,7 @@ func TestRecordedFilesMatchSchema(t *testing.T) {
 	t.Parallel()
 	schema := compileSchema(t)
 	for _, name := range []string{"check", "catchup", "election"} {
-		data, err := runtest.ReadFile(t, "../../docs/samples/"+name+".json.zst").Encode()
+		data, err := sharedFile(t, "../../docs/samples/"+name+".json.zst").Encode()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"storebench/internal/page"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/cause"
 	"storebench/results/evaluate"
 	"storebench/results/system"
 )
@@ -20,11 +18,8 @@ func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
 
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
 func (r Check) describeVerdict() string {
-	v, subject := r.Verdict, target(r.Run)
-	onlyFailure := func(is func(evaluate.Finding) bool) bool {
-		other := func(f evaluate.Finding) bool { return !is(f) }
-		return v.Status == results.Fail && !slices.ContainsFunc(v.With(evaluate.Failed), other)
-	}
+	v := r.Verdict
+	subject := targetName(r.Run)
 	switch {
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
@@ -32,11 +27,11 @@ func (r Check) describeVerdict() string {
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but steps were skipped: the volume is not qualified."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
 		return "This " + subject + " is slower than in the baseline."
-	case onlyFailure(func(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }):
+	case r.failsOnly(isCustomThreshold):
 		return fmt.Sprintf("This %s missed your threshold %s.", subject, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
 		return "This " + subject + " cannot sustain the workload."
@@ -56,18 +51,31 @@ func (r Check) describeVerdict() string {
 	return "This " + subject + " can sustain the workload."
 }
 
-// describeWarning returns the headline of a WARN, which says what clients would notice.
+// failsOnly reports whether the run failed, and every failed finding matches.
+func (r Check) failsOnly(matches func(evaluate.Finding) bool) bool {
+	if r.Verdict.Status != results.Fail {
+		return false
+	}
+	for _, f := range r.Verdict.With(evaluate.Failed) {
+		if !matches(f) {
+			return false
+		}
+	}
+	return true
+}
+
+// describeWarning returns the headline of a WARN, which states the worst effect that clients would notice.
 func (r Check) describeWarning() string {
-	subject := "This " + target(r.Run)
+	subject := "This " + targetName(r.Run)
 	var pauses, slowOperations, coldStarts, custom []evaluate.Finding
 	for _, f := range r.Verdict.With(evaluate.Warned) {
 		switch {
-		case f.Rule == evaluate.RuleFileStore: // it says nothing about the speed of the volume
+		case f.Rule == evaluate.RuleFileStore: // unrelated to the speed of the volume
 		case f.AboutColdStart():
 			coldStarts = append(coldStarts, f)
-		case f.Threshold != nil && f.Threshold.Custom:
+		case isCustomThreshold(f):
 			custom = append(custom, f)
-		case f.Threshold == nil, f.AboutCapacity(), r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election:
+		case r.pausesSteadyLoad(f):
 			pauses = append(pauses, f)
 		default:
 			slowOperations = append(slowOperations, f)
@@ -92,6 +100,15 @@ func (r Check) describeWarning() string {
 	return subject + " keeps up with the workload, but this run could not rule out a warning."
 }
 
+// pausesSteadyLoad reports whether a warning predicts pauses under the workload, rather than only a slow
+// failover or restart.
+func (r Check) pausesSteadyLoad(f evaluate.Finding) bool {
+	if f.Threshold == nil || f.AboutCapacity() {
+		return true
+	}
+	return r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election
+}
+
 // describeColdStart returns how long clients would wait, for a finding that is about a cold start.
 func describeColdStart(f evaluate.Finding) string {
 	wait := formatObserved(f)
@@ -104,10 +121,10 @@ func describeColdStart(f evaluate.Finding) string {
 	return "a restarted server is unavailable for " + wait
 }
 
-// describePromise returns what the verdict claims about real servers, to follow "Expect". It returns "" unless the
-// workload and its failover ran on a safe volume, with exit code 0.
+// describePromise returns what the verdict claims about real servers, to follow "Expect". It returns ""
+// unless the workload and its failover ran on a safe volume, with exit code 0.
 func (r Check) describePromise() string {
-	ranLoad := r.Run.StepOf(metrics.Backlog).Name != "" && r.Run.StepOf(metrics.WriteFullStateSync).Name != ""
+	ranLoad := hasStep(r.Run, metrics.Backlog) && hasStep(r.Run, metrics.WriteFullStateSync)
 	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
 	if r.Verdict.Status > results.Warn || !ranLoad || unsafe {
 		return ""
@@ -118,7 +135,8 @@ func (r Check) describePromise() string {
 	}
 	text := fmt.Sprintf("no lost publishes, and acks within %g s", promise.Ack.Seconds())
 	if r.Run.Workload.Replicated() {
-		text = fmt.Sprintf("no lost publishes or leaders, acks within %g s, and failovers within %g s (streams) and %g s (consumers)",
+		text = fmt.Sprintf("no lost publishes or leaders, acks within %g s, "+
+			"and failovers within %g s (streams) and %g s (consumers)",
 			promise.Ack.Seconds(), promise.StreamFailover.Seconds(), promise.ConsumerFailover.Seconds())
 	}
 	if loosened := profiles.Loosened(r.Run.Thresholds, r.Run.Workload); loosened != nil {
@@ -130,15 +148,19 @@ func (r Check) describePromise() string {
 	return text + "."
 }
 
-// onlyLatencies reports whether the run lacks a verdict for no other reason than its operating system.
+// onlyLatencies reports whether the only finding is that the operating system is not Linux. The report then
+// shows the latencies, without notes or an explanation.
 func (r Check) onlyLatencies() bool {
 	return len(r.Verdict.Findings) == 1 && r.Verdict.Has(evaluate.RulePlatform)
 }
 
 // ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.
 func (r Check) ranWorkload() bool {
-	return r.Run.StepOf(metrics.Backlog).Name != "" || r.Run.StepOf(metrics.PublishAck).Name != ""
+	return hasStep(r.Run, metrics.Backlog) || hasStep(r.Run, metrics.PublishAck)
 }
+
+// hasStep reports whether run has a step that measures m.
+func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Name != "" }
 
 // describeUndecided lists the thresholds that were neither passed nor missed, unless the run failed anyway.
 func (r Check) describeUndecided() string {
@@ -159,91 +181,10 @@ func undecidedThresholds(v evaluate.Verdict) string {
 	return strings.Join(unique(ids), ", ")
 }
 
-// explanation is the most severe problem of a run, in sentences. It is empty for a pass.
-type explanation struct {
-	Cause  string `json:"cause,omitempty"`
-	Impact string `json:"impact,omitempty"`
-	Fix    string `json:"fix,omitempty"`
-	Also   string `json:"also,omitempty"` // further faults
-}
-
-func (e explanation) lines() (lines page.Lines) {
-	lines.Add("Cause", e.Cause)
-	lines.Add("Impact", e.Impact)
-	lines.Add("Fix", e.Fix)
-	lines.Add("Also", e.Also)
-	return lines
-}
-
-func (r Check) explain() explanation {
-	problems := r.Verdict.Problems()
-	switch {
-	case r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(problems, evaluate.Finding.AboutDurability):
-		return explanation{
-			Cause:  "Skipped: " + strings.Join(r.Run.SkippedSteps(), ", ") + ".",
-			Impact: "The volume may fail a threshold that was not evaluated.",
-			Fix:    "Run all steps, without --probe, --skip or --allow-live.",
-		}
-	case len(problems) == 0 && r.Verdict.Status == results.Inconclusive:
-		return explanation{
-			Cause: "No threshold was evaluated.", Impact: "Nothing is known about this volume.",
-			Fix: "Use a profile with thresholds, or add one with --threshold.",
-		}
-	case len(problems) == 0:
-		return explanation{}
+// targetName returns what a run checked: "volume" or "cluster".
+func targetName(run *results.Run) string {
+	if run.Cluster != nil {
+		return "cluster"
 	}
-	d := describe(r.Run, problems[0])
-	if d.Threshold != nil && !isFault(d.Finding) && d.impact != "" {
-		d.impact = "unknown; if the threshold is exceeded: " + uncapitalize(d.impact)
-	}
-	return explanation{
-		withPeriod(d.summary()), withPeriod(capitalize(d.impact)), withPeriod(capitalize(d.fix)),
-		r.otherFaults(problems),
-	}
-}
-
-func isFault(f evaluate.Finding) bool {
-	return f.Outcome == evaluate.Failed || f.Outcome == evaluate.Warned
-}
-
-// rowOf is the same for the findings about one metric and subject, or of one other rule.
-func rowOf(f evaluate.Finding) [2]string {
-	return [2]string{cmp.Or(string(f.Metric()), f.ID()), f.Subject}
-}
-
-// statisticOf is like rowOf, but tells the statistics of a metric apart.
-func statisticOf(f evaluate.Finding) [2]string { return [2]string{f.ID(), f.Subject} }
-
-// firstOfEach keeps the first of the findings with the same key.
-func firstOfEach(findings []evaluate.Finding, key func(evaluate.Finding) [2]string) (first []evaluate.Finding) {
-	for _, same := range results.GroupBy(findings, key) {
-		first = append(first, same[0])
-	}
-	return first
-}
-
-// otherFaults lists the failures and warnings after the first problem, and the fix of the worst one with another
-// cause. A hang explains all that are about speed, and an I/O error explains failed operations.
-func (r Check) otherFaults(problems []evaluate.Finding) string {
-	hung := r.Run.HasIncident(results.Stalled)
-	var faults []string
-	var otherFix string
-	for _, f := range firstOfEach(problems, rowOf)[1:] {
-		if !isFault(f) || hung && !f.AboutDurability() && !f.IsIncident(results.Stalled) {
-			continue
-		}
-		if r.Run.HasIncident(results.VolumeError) && missedByLoss(f) {
-			continue
-		}
-		d := describe(r.Run, f)
-		faults = append(faults, d.title)
-		if f.Threshold != nil {
-			faults[len(faults)-1] += ": " + describeObserved(f)
-		}
-		first := problems[0].Cause
-		if otherFix == "" && f.Cause != nil && f.Cause.Name != cause.Unknown && (first == nil || first.Name != f.Cause.Name) {
-			otherFix = fmt.Sprintf(" Separate fix for %s: %s.", uncapitalize(d.title), d.fix)
-		}
-	}
-	return withPeriod(strings.Join(faults, "; ")) + otherFix
+	return "volume"
 }

@@ -71,7 +71,8 @@ func TestAlsoAfterHang(t *testing.T) {
 	}
 	run.Volume = baseRun(t).Volume
 	got := NewCheck(run).explain()
-	if checkContains(t, got.Cause, "I/O hang in step failover after 9 s", "process 4711"); got.Also != "" {
+	checkContains(t, got.Cause, "I/O hang in step failover after 9 s", "process 4711")
+	if got.Also != "" {
 		t.Errorf("Also = %q, want nothing", got.Also)
 	}
 }
@@ -104,7 +105,7 @@ func TestHeadlineAndPromise(t *testing.T) {
 		{"fsync.p50 < 1us", profiles.LevelFail, true, "missed your threshold fsync.p50 < 1", ""},
 		{"fsync.p50 < 1us", profiles.LevelFail, false, "cannot sustain", ""},
 	} {
-		run := runtest.Read(t, "../testdata/corpus/healthy.json.zst")
+		run := corpusRun(t, "healthy")
 		threshold := runtest.Threshold(t, tt.threshold, tt.level)
 		threshold.Custom = tt.custom
 		run.Thresholds = append(run.Thresholds, threshold)

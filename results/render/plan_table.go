@@ -1,0 +1,118 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"storebench/internal/metrics"
+	"storebench/internal/page"
+	"storebench/internal/units"
+	"storebench/results"
+	"storebench/results/capacity"
+)
+
+// trialColumns are the headers of trialCells.
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "not passed"}
+
+// shortMetricNames has the short names of metrics in the "not passed" column. Other metrics keep their own
+// name.
+var shortMetricNames = map[metrics.Metric]string{
+	metrics.IOPSShare:            "IOPS",
+	metrics.ThroughputShare:      "throughput",
+	metrics.TotalThroughputShare: "throughput",
+	metrics.BlockWrite:           "write",
+	metrics.StreamUtilization:    "serial fsyncs",
+}
+
+// trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
+func trialCells(t capacity.Trial) []string {
+	throughputShare := cmp.Or(shareOf(t, metrics.TotalThroughputShare), shareOf(t, metrics.ThroughputShare))
+	return []string{
+		trialVerdict(t),
+		formatOptional(shareOf(t, metrics.IOPSShare), units.Ratio),
+		formatOptional(throughputShare, units.Ratio),
+		maxLatencyCell(t.Run, metrics.BlockWrite),
+		maxLatencyCell(t.Run, metrics.Election),
+		notPassedCell(t),
+	}
+}
+
+// trialVerdict returns the verdict of a trial, or the resource of the test machine that made it inconclusive.
+func trialVerdict(t capacity.Trial) string {
+	if t.Status == results.Inconclusive && t.MachineLimit != "" {
+		return string(t.MachineLimit)
+	}
+	return statusLabel(t.Status)
+}
+
+// maxLatencyCell formats the max of the latency m. A lower bound begins with ">".
+func maxLatencyCell(run *results.Run, m metrics.Metric) string {
+	p := run.Rounds.Readings(m).Percentiles()
+	if p.Max == nil {
+		return missing
+	}
+	text := formatMetric(m, *p.Max, units.Seconds)
+	if p.LowerBound(1) {
+		return ">" + text
+	}
+	return text
+}
+
+// notPassedCell lists the metrics and rules that a trial did not pass. A timeout is listed only if it is the
+// sole problem, because a missed threshold already shows what timed out.
+func notPassedCell(t capacity.Trial) string {
+	var names []string
+	for _, f := range t.Problems {
+		if f.IsIncident(results.Aborted) && len(t.Problems) > 1 {
+			continue
+		}
+		name := cmp.Or(shortMetricNames[f.Metric()], string(f.Metric()), f.ID())
+		names = append(names, withDetail(name, f.Subject))
+	}
+	return strings.Join(unique(names), ", ")
+}
+
+// shareOf returns a share of a trial, or nil if that was not measured.
+func shareOf(t capacity.Trial, m metrics.Metric) *float64 {
+	if share, ok := t.Shares[m]; ok {
+		return &share
+	}
+	return nil
+}
+
+// trialsPart returns the table of the trials. It is empty if only the plan's check ran.
+func (r Plan) trialsPart() page.Part {
+	trials := r.Capacity.Trials
+	if len(trials) < 2 {
+		return page.Part{}
+	}
+	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
+	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
+		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
+		"Warnings about the idle volume do not count here.",
+		formatCount(r.plan.Trials[0].Run.StepOf(metrics.Backlog).Seconds))
+	for _, t := range trials {
+		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+	}
+	if slices.ContainsFunc(trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
+		p.Rest += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
+	}
+	return p
+}
+
+// syncPart compares the sync modes at the workload as given.
+func (r Plan) syncPart(atWorkload string) page.Part {
+	p := page.Part{
+		Title: "Sync modes" + atWorkload, KeepTogether: true, Columns: append([]string{"sync"}, trialColumns...),
+		Rest: "With sync_interval: always, a power loss costs no acknowledged message. " +
+			"Otherwise it can cost those of the last interval, if it hits a majority of the replicas.",
+	}
+	for _, t := range r.Capacity.SyncModes {
+		p.Rows = append(p.Rows, append([]string{t.SyncInterval.String()}, trialCells(t)...))
+		p.RowStatus = append(p.RowStatus, t.Status.String())
+	}
+	return p
+}
