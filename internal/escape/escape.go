@@ -14,6 +14,9 @@ import (
 // Printable replaces control characters other than newline, and bidirectional controls. It is a mapping
 // for bytes.Map and strings.Map.
 func Printable(r rune) rune {
+	if ' ' <= r && r <= '~' { // fast path for printable ASCII
+		return r
+	}
 	if r != '\n' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
 		return unicode.ReplacementChar
 	}
@@ -23,6 +26,10 @@ func Printable(r rune) rune {
 // Terminal escapes text for one line of a terminal. Unprintable characters and invalid UTF-8 appear as
 // in a Go string, such as \x1b.
 func Terminal(text string) string {
+	needsCheck := func(r rune) bool { return r < ' ' || r > '~' }
+	if !strings.ContainsFunc(text, needsCheck) { // fast path for printable ASCII
+		return text
+	}
 	var out strings.Builder
 	for i, r := range text {
 		switch {
