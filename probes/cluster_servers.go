@@ -178,19 +178,6 @@ func makeStoreDirs(env *Env) (dirs [testcluster.Size]string, err error) {
 	return dirs, err
 }
 
-// singleOp returns a distribution of one latency, censored unless done.
-func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
-	r := measure.NewRecorder(1, elapsed+time.Second)
-	if done {
-		r.Shard(0).Record(elapsed, elapsed)
-	}
-	d := r.Distribution()
-	if !done {
-		d.Censor(elapsed.Seconds(), elapsed.Seconds(), 1)
-	}
-	return d
-}
-
 // run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
 // unexpectedly, the measurements of fn say nothing about the volume and are discarded.
 func (rc *raftCluster) run(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {

@@ -6,101 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
-	"time"
-
-	"golang.org/x/sync/errgroup"
-
-	"storebench/internal/activity"
-	"storebench/internal/load"
-	"storebench/internal/nats/natsfs"
-	"storebench/results/measure"
 )
 
-// grace is how long operations may continue after their round. It is long enough to measure a 5 s
-// stall in full, and shorter than the 10 s after which a Raft leader loses its quorum.
-const grace = 6 * time.Second
-
-// runLoads runs n loads at once, so that a stall of one does not stop the others.
-func runLoads(n int, run func(i int) (load.Outcome, error)) ([]load.Outcome, error) {
-	outcomes := make([]load.Outcome, n)
-	var group errgroup.Group
-	for i := range n {
-		group.Go(func() (err error) {
-			outcomes[i], err = run(i)
-			return err
-		})
-	}
-	return outcomes, group.Wait()
-}
-
-// closedLoop returns the load of workers that never pause, for the time of a round.
-func (env *Env) closedLoop(workers int) load.Config {
-	return load.Config{
-		Workers: workers, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
-		Counter: env.Meter.Counter(activity.Operations, 1),
-	}
-}
-
-// timeCalls runs a closed loop of an operation that returns its own latency, which excludes its preparation.
-// The outcome's Response has those latencies, and the operations that failed or did not finish.
-func (env *Env) timeCalls(
-	ctx context.Context, workers int, op func(worker int) (time.Duration, error),
-) (load.Outcome, error) {
-	calls := measure.NewRecorder(workers, env.Duration)
-	latencies := make([]time.Duration, workers)
-	config := env.closedLoop(workers)
-	counter := config.Counter
-	config.Counter = activity.Counter{} // it would include the preparation
-	defer counter.Start()()
-	config.Observe = func(worker int, _, end time.Duration) { calls.Shard(worker).Record(end, latencies[worker]) }
-	out, err := load.Run(ctx, config, func(worker int, _ int64) (err error) {
-		latencies[worker], err = op(worker)
-		if err == nil {
-			counter.Add(worker, latencies[worker])
-		}
-		return err
-	})
-	out.Response = withLost(calls.Distribution(), out)
-	return out, err
-}
-
-// withLost adds the failed and unfinished operations of a load to d, which times a part of each operation.
-func withLost(d *measure.Distribution, out load.Outcome) *measure.Distribution {
-	d.AddLost(out.Response)
-	if out.Unfinished > 0 {
-		d.Stalls = out.Response.Stalls
-	}
-	return d
-}
-
-// mergeOutcomes combines the outcomes of concurrent loads.
-func mergeOutcomes(outcomes []load.Outcome) load.Outcome {
-	all := load.Outcome{Response: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
-	for _, o := range outcomes {
-		all.Done, all.Failed = all.Done+o.Done, all.Failed+o.Failed
-		all.Missed, all.Unfinished = all.Missed+o.Missed, all.Unfinished+o.Unfinished
-		all.Elapsed = max(all.Elapsed, o.Elapsed)
-		if all.FirstError == nil {
-			all.FirstError = o.FirstError
-		}
-		all.Response.Merge(o.Response)
-		all.SchedDelay.Merge(o.SchedDelay)
-	}
-	return all
-}
-
-// outcomeError returns the first error of an operation, or ErrAborted if some are still in flight.
-func outcomeError(o load.Outcome) error {
-	switch {
-	case o.FirstError != nil:
-		return fmt.Errorf("%d operations failed; first error: %w", max(1, o.Failed), o.FirstError)
-	case o.Unfinished > 0:
-		return ErrAborted
-	}
-	return nil
-}
+// ErrAborted is returned with the measurements of a round that ended with writes in flight. The
+// worker must exit without removing its directory.
+var ErrAborted = errors.New("aborted with writes in flight")
 
 // joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that it
 // cannot hide a failure of the volume.
@@ -142,31 +52,4 @@ func writeAndSync(name string) error {
 	}
 	_, err = f.Write(make([]byte, 4096))
 	return errors.Join(err, f.Sync(), f.Close(), os.Remove(name))
-}
-
-// maxServerWarnings limits the nats-server log lines in a round's warnings.
-const maxServerWarnings = 5
-
-// serverWarnings returns the first distinct warnings of a server after the first skip, with dir elided
-// from paths.
-func serverWarnings(server *natsfs.Server, skip int, dir string) (warnings []string) {
-	const separator = string(filepath.Separator)
-	lines := server.Warnings()
-	for _, line := range lines[min(skip, len(lines)):] {
-		line = "nats-server: " + strings.ReplaceAll(line, dir+separator, "…"+separator)
-		if len(warnings) < maxServerWarnings && !slices.Contains(warnings, line) {
-			warnings = append(warnings, line)
-		}
-	}
-	return warnings
-}
-
-// sleep waits for d. It returns the cause of ctx if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }

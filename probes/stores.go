@@ -31,18 +31,6 @@ func (p Stores) footprint() Footprint {
 	return Footprint{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
 }
 
-// startServer starts an embedded nats-server on dir, which recovers any existing streams.
-func startServer(ctx context.Context, s workload.Server, dir string, key natsfs.Key) (*natsfs.Server, error) {
-	server, err := natsfs.Open(ctx, natsfs.Options{
-		StoreDir: dir, MaxConcurrentIO: s.Semaphore, SyncAlways: s.SyncAlways(),
-		Cipher: natsfs.Cipher(s.Cipher), Key: key,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("start the embedded nats-server: %w", err)
-	}
-	return server, nil
-}
-
 // streams is an embedded server with its stores.
 type streams struct {
 	server          *natsfs.Server
@@ -52,10 +40,6 @@ type streams struct {
 	dir             string
 	startupWarnings int // number of lines logged before the streams existed
 }
-
-// closeTimeout limits the shutdown of a server. After it, the server is left to exit with the
-// worker.
-const closeTimeout = 3 * time.Second
 
 // open starts a server in the round's directory, and calls makeStore for each stream.
 func (p Stores) open(
@@ -124,11 +108,4 @@ func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWait
 		time.AfterFunc(warmup, mark)
 	}
 	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SemaphoreStats().Sub(*before.Load())) }
-}
-
-// toSemaphoreWaits converts nats-server's I/O semaphore counters for the result file.
-func toSemaphoreWaits(w natsfs.SemaphoreStats) *measure.SemaphoreWaits {
-	return &measure.SemaphoreWaits{
-		Size: w.Size, Waiters: w.Waiters, Waits: w.Waits, Seconds: w.Wait.Seconds(), Max: w.MaxWait.Seconds(),
-	}
 }

@@ -1,0 +1,51 @@
+package probes
+
+import (
+	"os"
+	"time"
+
+	"storebench/internal/activity"
+	"storebench/internal/sys/sampling"
+)
+
+// Env is the environment of one round.
+type Env struct {
+	Dir      string        // an empty directory on the volume, private to the round
+	Duration time.Duration // how long to measure
+	Warmup   time.Duration // how long to run before measuring
+	Device   string        // the name in /proc/diskstats of the volume's block device, if known
+	// Canary is the canary that runs alongside the round, or nil.
+	Canary *CanaryHandle
+	// Meter gets the operations that the progress line shows. It may be nil.
+	Meter *activity.Meter
+	// Probe describes the round to the canary.
+	Probe Info
+	// Raft configures the cluster, whose first server stores in Dir.
+	Raft RaftEnv
+	// FreeMemory returns the bytes available to this process, given its cgroup limits, or 0 if
+	// unknown. It may be nil.
+	FreeMemory func() int64
+	// Locks are the round's open, locked scratch directories. A child process that writes to them
+	// must inherit them, so that they are not cleaned while it runs.
+	Locks []*os.File
+}
+
+// StartSampler starts sampling system statistics, and pauses the canary until the sampler is stopped.
+// The CPU time of the processes in ours counts as the round's own.
+func (env *Env) StartSampler(ours ...int) *sampling.Sampler {
+	if env.Canary == nil {
+		return sampling.StartSampler(env.Device, ours...)
+	}
+	resume := env.Canary.Pause(env.Probe)
+	sampler := sampling.StartSampler(env.Device, ours...)
+	sampler.OnStop(resume)
+	return sampler
+}
+
+// RaftEnv selects the servers of a cluster and their storage. Its directory is empty and private
+// to the round.
+type RaftEnv struct {
+	Program string // path of a nats-server binary; empty for the embedded server
+	Version string // of Program
+	Memory  string // a tmpfs directory for the second and third server
+}
