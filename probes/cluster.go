@@ -3,17 +3,13 @@ package probes
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -39,15 +35,6 @@ type Cluster struct {
 	MaxRatePublishes int64
 }
 
-const (
-	// maxRateDuration limits the closed-loop phase, which otherwise takes a third of the duration.
-	maxRateDuration = 20 * time.Second
-	// maxRatePublishers is the number of concurrent publishers in that phase.
-	maxRatePublishers = 64
-	// saturatedCPUs is the CPU utilization from which the max rate is only a lower bound.
-	saturatedCPUs = 0.85
-)
-
 // Info implements Probe.
 func (p *Cluster) Info() Info {
 	w := p.Workload
@@ -72,11 +59,6 @@ func (p *Cluster) Info() Info {
 		Metrics:      measured, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
 		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
-}
-
-// publishesWithFsync reports whether g has publishers whose acks wait for an fsync.
-func (p *Cluster) publishesWithFsync(g workload.StreamGroup) bool {
-	return g.Rate > 0 && p.Workload.Server.WaitsForFsync(g)
 }
 
 // spec returns the cluster to run, with the settings that three servers accept and its streams limited
@@ -134,28 +116,6 @@ func addUnansweredPublish(r *measure.Round) {
 		const warning = "the cluster did not elect its leaders in time, so nothing could be published"
 		r.Warnings = slices.Insert(r.Warnings, 0, warning)
 	}
-}
-
-// dropUnsupported resets the settings that a nats-server version lacks, and returns a warning for
-// each. The empty version is the embedded server.
-func (s *clusterSpec) dropUnsupported(version string) (warnings []string) {
-	if version == "" {
-		return nil
-	}
-	const format = "nats-server %s does not support %s, so the streams ran without it"
-	for i := range s.Streams {
-		g := &s.Streams[i]
-		if g.Async() && !natsfs.HasPersistMode(version) {
-			g.Config.PersistMode = ""
-			warnings = append(warnings, fmt.Sprintf(format, version, "persist_mode: async"))
-		}
-		if g.AtomicBatch > 0 && !natsfs.HasAtomicBatches(version) {
-			g.AtomicBatch = 0
-			warnings = append(warnings, fmt.Sprintf(format, version, "allow_atomic"))
-		}
-	}
-	slices.Sort(warnings)
-	return slices.Compact(warnings)
 }
 
 // measure runs the open loop and then, with sync always, the closed loop.
@@ -218,81 +178,4 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 	round.Add(monitor.measurements(all.Elapsed)...)
 	round.Add(rc.leaderLosses(ctx, metrics.LeadersLost)...)
 	return measure.Rounds{round}, monitorErr
-}
-
-// publishersOfMaxRate divides maxRatePublishers among the groups whose acks wait for an fsync, in proportion to
-// their rates.
-func (p *Cluster) publishersOfMaxRate() (byGroup []int) {
-	syncedRate := func(g workload.StreamGroup) float64 {
-		if !p.publishesWithFsync(g) {
-			return 0
-		}
-		return g.Rate
-	}
-	for _, g := range p.Workload.Streams {
-		byGroup = append(byGroup, int(math.Ceil(maxRatePublishers*(syncedRate(g)/workload.Sum(p.Workload, syncedRate)))))
-	}
-	return byGroup
-}
-
-// measureMaxRate publishes as fast as acks, and erasing deletes, allow, to the groups whose acks wait for
-// an fsync.
-func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
-	w := rc.spec.Workload
-	publishers := p.publishersOfMaxRate()
-	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
-	outcomes, err := runLoads(len(w.Streams), func(i int) (load.Outcome, error) {
-		g := w.Streams[i]
-		if publishers[i] == 0 {
-			return load.Outcome{}, nil
-		}
-		config := load.Config{
-			Workers: publishers[i], Pacer: load.Closed{Limit: int64(publishers[i]) * p.MaxRatePublishes},
-			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock(),
-			Counter: rc.env.Meter.Counter(activity.Messages, g.BatchSize()),
-		}
-		return load.Run(ctx, config, func(_ int, n int64) error {
-			ack, err := rc.publisher.Publish(i, n)
-			if err == nil && g.EraseRate > 0 {
-				rc.publisher.Erase(i, n, ack)
-			}
-			return err
-		})
-	})
-	stats := sampler.Stop()
-	if err != nil {
-		return nil, err
-	}
-	all := mergeOutcomes(outcomes)
-	round := measure.NewRound(start, all.Elapsed, stats)
-	round.Warnings = rc.publishWarnings(all)
-	for i, out := range outcomes {
-		if out.Response != nil {
-			rate := measure.Value(metrics.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
-			cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
-			// Publishers that reach their limit are idle until the last one is done.
-			endedEarly := p.MaxRatePublishes > 0 && out.Done == int64(publishers[i])*p.MaxRatePublishes
-			rate.AtLeast = cpuBound || endedEarly
-			round.Add(rate.Of(w.Subject(i)))
-		}
-	}
-	return measure.Rounds{round}, nil
-}
-
-// publishWarnings returns what qualifies the result of a load. It resets the count of failed
-// deletes.
-func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
-	if rc.spec.WaitsForFsync() && rc.spec.Replicated() {
-		warnings = append(warnings, "the followers stored in memory; with three such volumes, "+
-			"a publish also waits for a follower's fsync and takes about twice as long")
-	}
-	if out.FirstError != nil {
-		warnings = append(warnings,
-			fmt.Sprintf("%d of %d publishes failed; first error: %v", out.Failed, out.Done+out.Failed, out.FirstError))
-	}
-	if failed := rc.publisher.FailedErases.Swap(0); failed > 0 {
-		warnings = append(warnings,
-			fmt.Sprintf("%d erasing deletes got no response within %v", failed, jsload.PublishTimeout))
-	}
-	return warnings
 }

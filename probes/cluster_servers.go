@@ -13,22 +13,9 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
-	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
-
-// clusterSpec describes a real cluster of three servers with its streams and consumers. Each group has
-// 1 or 3 replicas, and a max_bytes.
-type clusterSpec struct {
-	workload.Workload
-	startupTimeout time.Duration
-}
-
-// defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
-// nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
-const defaultStartupTimeout = 20 * time.Second
 
 // Server indexes. target stores on the volume, witness is the server that clients connect to, and
 // bystander is the third.
@@ -37,38 +24,6 @@ const target, witness, bystander = 0, 1, 2
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
 // leader.
 const requestTimeout = jsload.RequestTimeout
-
-// fullFootprint returns the most space of one server: each stream, its Raft log up to compaction
-// (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
-func (s clusterSpec) fullFootprint() Footprint {
-	const (
-		streamBlock  = 8 << 20
-		logBlock     = 4 << 20
-		compactedLog = 8 << 20
-		perConsumer  = 256 << 10
-	)
-	all := Footprint{Bytes: compactedLog, Files: 256}
-	for _, g := range s.Streams {
-		streams, consumers := int64(g.Count), int64(g.ConsumerCount())
-		perStream := int64(g.Config.MaxBytes)*5/4 + streamBlock
-		if g.Replicated() {
-			perStream += compactedLog + logBlock
-		}
-		all = all.Plus(Footprint{Bytes: streams*perStream + consumers*perConsumer, Files: streams*96 + consumers*24})
-	}
-	return all
-}
-
-// idleServerMemory covers one server under a light load, in bytes.
-const idleServerMemory = 64 << 20
-
-// info adds what all cluster probes share to i.
-func (s clusterSpec) info(i Info) Info {
-	i.PeerFootprint = i.Footprint
-	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
-	i.Metrics = append(i.Metrics, metrics.ClusterStartup, metrics.LeaderTransfer, metrics.ServerMemory)
-	return i
-}
 
 // raftCluster is a running cluster with its streams.
 type raftCluster struct {
@@ -83,12 +38,6 @@ type raftCluster struct {
 	consumers    *jsload.Consumers // nil until they are started
 	initialTerms map[string]term   // by Raft group, once the leaders were in place
 	savedPeak    int64             // of peakMemory, before the server is killed
-}
-
-// term is the leader and term number of a Raft group.
-type term struct {
-	leader string
-	number uint64
 }
 
 // clusterFunc measures a cluster that has its streams.
@@ -152,14 +101,6 @@ func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcl
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 	return rc, nil
-}
-
-// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
-func (s clusterSpec) semaphoreFor(version string) int {
-	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
-		return 0
-	}
-	return s.Server.Semaphore
 }
 
 // makeStoreDirs creates each server's directory: the first on the volume, the others in memory.

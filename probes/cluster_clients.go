@@ -56,3 +56,21 @@ func (rc *raftCluster) consume(ctx context.Context, c *jsload.Consumers, connect
 	defer cancel()
 	return c.Start(ctx, rc.layout)
 }
+
+// publishWarnings returns what qualifies the result of a load. It resets the count of failed
+// deletes.
+func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
+	if rc.spec.WaitsForFsync() && rc.spec.Replicated() {
+		warnings = append(warnings, "the followers stored in memory; with three such volumes, "+
+			"a publish also waits for a follower's fsync and takes about twice as long")
+	}
+	if out.FirstError != nil {
+		warnings = append(warnings,
+			fmt.Sprintf("%d of %d publishes failed; first error: %v", out.Failed, out.Done+out.Failed, out.FirstError))
+	}
+	if failed := rc.publisher.FailedErases.Swap(0); failed > 0 {
+		warnings = append(warnings,
+			fmt.Sprintf("%d erasing deletes got no response within %v", failed, jsload.PublishTimeout))
+	}
+	return warnings
+}
