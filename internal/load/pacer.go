@@ -1,5 +1,3 @@
-// Package load runs operations in closed loop (each worker as fast as it can) or in open loop (at a
-// rate, regardless of slow operations), and records their latencies.
 package load
 
 import (

@@ -1,9 +1,14 @@
+// Package load runs operations in closed loop (each worker as fast as it can) or in open loop (at a
+// rate, regardless of slow operations), and records their latencies.
 package load
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -46,27 +51,6 @@ type Config struct {
 	// after Run has returned. from and end delimit the response time, relative to the end of the
 	// warm-up; in closed loop from may be negative. It must not block, and should not allocate.
 	Observe func(worker int, from, end time.Duration)
-}
-
-// Outcome is the result of Run. Only FirstError includes the warm-up.
-type Outcome struct {
-	Done       int64 // succeeded
-	Failed     int64 // returned an error
-	Missed     int64 // were due, but had not started by the end of the grace period
-	Unfinished int64 // were abandoned while running
-	// Elapsed is the time from the end of the warm-up until the last operation ended or was
-	// abandoned. It is at least Duration unless the run ended early. The throughput is
-	// Done/Elapsed.
-	Elapsed time.Duration
-	// Response holds the latencies from the scheduled start, including the wait for a free worker,
-	// and the counts of failed, missed and unfinished operations. Its timestamps are relative to
-	// the end of the warm-up.
-	Response *measure.Distribution
-	// SchedDelay holds the delays from waking an idle worker late. The machine causes them, so they are
-	// excluded from Response. It is nil in closed loop.
-	SchedDelay *measure.Distribution
-	// FirstError is the earliest error of an operation.
-	FirstError error
 }
 
 // Run calls op from cfg.Workers goroutines as operations become due, and records the latencies. op
@@ -137,64 +121,121 @@ func (cfg *Config) validate() error {
 	return nil
 }
 
-// outcome combines the workers' results. It must be called after abandon.
-func (r *run) outcome(now time.Duration) Outcome {
-	out := Outcome{Response: r.response.Distribution()}
+// run is the state of one call of Run. Times are relative to start. The fields that every operation
+// reads come first, to share cache lines.
+type run struct {
+	clock    Clock
+	op       func(worker int, n int64) error
+	observe  func(worker int, from, end time.Duration)
+	start    time.Duration // on clock
+	warmup   time.Duration
+	end      time.Duration // of the measured interval
+	deadline time.Duration // no operation starts after it
+	closed   bool
+	stopped  atomic.Bool // no further operation may start
+
+	cfg     Config
+	workers []*worker
+
+	response, schedDelay *measure.Recorder
+
+	canceledAt atomic.Int64 // MaxInt64 until ctx is done
+	running    atomic.Int64 // workers that have not returned
+	finished   chan struct{}
+	next       atomic.Int64 // the next operation, in open loop
+}
+
+// maxShards limits memory, at half a megabyte per shard. Further workers share shards.
+const maxShards = 64
+
+func newRun(cfg Config, op func(worker int, n int64) error) *run {
+	r := &run{
+		clock: cfg.Clock, op: op, observe: cfg.Observe, cfg: cfg, finished: make(chan struct{}),
+		warmup: cfg.Warmup, end: cfg.Warmup + cfg.Duration, deadline: math.MaxInt64,
+	}
+	if cfg.Grace > 0 {
+		r.deadline = r.end + cfg.Grace
+	}
+	_, r.closed = cfg.Pacer.(Closed)
+	r.canceledAt.Store(math.MaxInt64)
+	r.running.Store(int64(cfg.Workers))
+	shards := min(cfg.Workers, maxShards)
+	r.response = measure.NewRecorder(shards, cfg.Duration)
 	if !r.closed {
-		out.SchedDelay = r.schedDelay.Distribution()
+		r.schedDelay = measure.NewRecorder(shards, cfg.Duration)
 	}
-	lastEnd, errorAt, reachedEnd := r.warmup, time.Duration(0), false
-	early := int64(0) // unfinished operations that were due in the warm-up
+	locks := make([]sync.Mutex, shards)
+	for i := range cfg.Workers {
+		shard := i % shards
+		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
+		if !r.closed {
+			w.schedDelay = r.schedDelay.Shard(shard)
+		}
+		if cfg.Workers > shards {
+			w.shardMu = &locks[shard]
+		}
+		r.workers = append(r.workers, w)
+	}
+	r.start = r.clock.Now()
+	return r
+}
+
+func (r *run) now() time.Duration { return r.clock.Now() - r.start }
+
+// cancel stops the run and records when it was first canceled.
+func (r *run) cancel() {
+	r.canceledAt.CompareAndSwap(math.MaxInt64, int64(r.now()))
+	r.stopped.Store(true)
+}
+
+// wait returns when all workers have exited, the grace period is over, or cancelTimeout after ctx
+// is done.
+func (r *run) wait(ctx context.Context) {
+	var overdue <-chan struct{}
+	if r.cfg.Grace > 0 {
+		done, stop := r.timer(ctx, r.deadline)
+		defer stop()
+		overdue = done
+	}
+	select {
+	case <-r.finished:
+		return
+	case <-overdue:
+		if ctx.Err() == nil {
+			return
+		}
+	case <-ctx.Done():
+	}
+	timeout := cancelTimeout
+	if r.cfg.Grace > 0 {
+		timeout = min(timeout, r.cfg.Grace)
+	}
+	settled, stop := r.timer(context.WithoutCancel(ctx), r.now()+timeout)
+	defer stop()
+	select {
+	case <-r.finished:
+	case <-settled:
+	}
+}
+
+// timer returns a channel that is closed at t or when ctx is done. stop releases it.
+func (r *run) timer(ctx context.Context, t time.Duration) (reached <-chan struct{}, stop func()) {
+	ctx, stop = context.WithCancel(ctx)
+	c := make(chan struct{})
+	go func() {
+		defer close(c)
+		r.clock.SleepUntil(ctx, r.start+t)
+	}()
+	return c, stop
+}
+
+// abandon stops the run and takes over the workers that are still in an operation. The others exit
+// by themselves.
+func (r *run) abandon() {
+	r.stopped.Store(true)
 	for _, w := range r.workers {
-		out.Done += w.done
-		out.Failed += w.failed
-		lastEnd = max(lastEnd, w.lastEnd)
-		reachedEnd = reachedEnd || w.reachedEnd
-		if w.firstError != nil && (out.FirstError == nil || w.errorAt < errorAt) {
-			out.FirstError, errorAt = w.firstError, w.errorAt
-		}
-		// A hung operation counts even if it was due in the warm-up: it blocks its worker, so no
-		// later operation would reveal the hang.
-		if w.state.Load() == abandoned && now > r.warmup {
-			if w.due < r.warmup {
-				early++
-			}
-			out.censor(now-r.warmup, now-w.from)
-			lastEnd = now
+		for !w.takeOver() {
+			runtime.Gosched()
 		}
 	}
-	out.Missed = r.missed(out.Done + out.Failed + out.Unfinished - early)
-	out.Elapsed = max(lastEnd, r.measuredEnd(now, reachedEnd)) - r.warmup
-	out.Response.Failed, out.Response.Missed = out.Failed, out.Missed
-	return out
-}
-
-// censor records an operation that is still running. Its latency is only a lower bound, so it
-// counts as a stall but is in no quantile.
-func (out *Outcome) censor(at, response time.Duration) {
-	out.Unfinished++
-	out.Response.Censor(at.Seconds(), response.Seconds(), 1)
-}
-
-// missed returns the number of measured operations that were due before cancellation but not
-// started. This includes those of workers that stopped after errors.
-func (r *run) missed(begun int64) int64 {
-	if r.closed {
-		return 0
-	}
-	until := min(r.end, time.Duration(r.canceledAt.Load()))
-	due := dueBefore(r.cfg.Pacer, until) - dueBefore(r.cfg.Pacer, r.warmup)
-	return max(due-begun, 0)
-}
-
-// measuredEnd returns the end of the measured interval, which is early if the run was canceled or
-// all workers stopped.
-func (r *run) measuredEnd(now time.Duration, reachedEnd bool) time.Duration {
-	if canceled := time.Duration(r.canceledAt.Load()); canceled < r.end {
-		return max(canceled, r.warmup)
-	}
-	if reachedEnd {
-		return r.end
-	}
-	return min(max(now, r.warmup), r.end)
 }

@@ -2,41 +2,12 @@ package load
 
 import (
 	"context"
-	"math"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"storebench/results/measure"
 )
-
-// run is the state of one call of Run. Times are relative to start. The fields that every operation
-// reads come first, to share cache lines.
-type run struct {
-	clock    Clock
-	op       func(worker int, n int64) error
-	observe  func(worker int, from, end time.Duration)
-	start    time.Duration // on clock
-	warmup   time.Duration
-	end      time.Duration // of the measured interval
-	deadline time.Duration // no operation starts after it
-	closed   bool
-	stopped  atomic.Bool // no further operation may start
-
-	cfg     Config
-	workers []*worker
-
-	response, schedDelay *measure.Recorder
-
-	canceledAt atomic.Int64 // MaxInt64 until ctx is done
-	running    atomic.Int64 // workers that have not returned
-	finished   chan struct{}
-	next       atomic.Int64 // the next operation, in open loop
-}
-
-// maxShards limits memory, at half a megabyte per shard. Further workers share shards.
-const maxShards = 64
 
 // A worker's state is either the start time of its running operation plus 1, which is positive, or
 // one of these.
@@ -69,46 +40,6 @@ type worker struct {
 	errorAt             time.Duration
 	lastEnd             time.Duration // of a measured operation
 	reachedEnd          bool          // exited at the end of the measured interval
-}
-
-func newRun(cfg Config, op func(worker int, n int64) error) *run {
-	r := &run{
-		clock: cfg.Clock, op: op, observe: cfg.Observe, cfg: cfg, finished: make(chan struct{}),
-		warmup: cfg.Warmup, end: cfg.Warmup + cfg.Duration, deadline: math.MaxInt64,
-	}
-	if cfg.Grace > 0 {
-		r.deadline = r.end + cfg.Grace
-	}
-	_, r.closed = cfg.Pacer.(Closed)
-	r.canceledAt.Store(math.MaxInt64)
-	r.running.Store(int64(cfg.Workers))
-	shards := min(cfg.Workers, maxShards)
-	r.response = measure.NewRecorder(shards, cfg.Duration)
-	if !r.closed {
-		r.schedDelay = measure.NewRecorder(shards, cfg.Duration)
-	}
-	locks := make([]sync.Mutex, shards)
-	for i := range cfg.Workers {
-		shard := i % shards
-		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
-		if !r.closed {
-			w.schedDelay = r.schedDelay.Shard(shard)
-		}
-		if cfg.Workers > shards {
-			w.shardMu = &locks[shard]
-		}
-		r.workers = append(r.workers, w)
-	}
-	r.start = r.clock.Now()
-	return r
-}
-
-func (r *run) now() time.Duration { return r.clock.Now() - r.start }
-
-// cancel stops the run and records when it was first canceled.
-func (r *run) cancel() {
-	r.canceledAt.CompareAndSwap(math.MaxInt64, int64(r.now()))
-	r.stopped.Store(true)
 }
 
 // work runs operations until none is due, the run stops, or maxFailures of them fail in a row.
@@ -232,58 +163,6 @@ func (w *worker) fail(end time.Duration, measured bool, err error) {
 	}
 	if w.firstError == nil {
 		w.firstError, w.errorAt = err, end
-	}
-}
-
-// wait returns when all workers have exited, the grace period is over, or cancelTimeout after ctx
-// is done.
-func (r *run) wait(ctx context.Context) {
-	var overdue <-chan struct{}
-	if r.cfg.Grace > 0 {
-		done, stop := r.timer(ctx, r.deadline)
-		defer stop()
-		overdue = done
-	}
-	select {
-	case <-r.finished:
-		return
-	case <-overdue:
-		if ctx.Err() == nil {
-			return
-		}
-	case <-ctx.Done():
-	}
-	timeout := cancelTimeout
-	if r.cfg.Grace > 0 {
-		timeout = min(timeout, r.cfg.Grace)
-	}
-	settled, stop := r.timer(context.WithoutCancel(ctx), r.now()+timeout)
-	defer stop()
-	select {
-	case <-r.finished:
-	case <-settled:
-	}
-}
-
-// timer returns a channel that is closed at t or when ctx is done. stop releases it.
-func (r *run) timer(ctx context.Context, t time.Duration) (reached <-chan struct{}, stop func()) {
-	ctx, stop = context.WithCancel(ctx)
-	c := make(chan struct{})
-	go func() {
-		defer close(c)
-		r.clock.SleepUntil(ctx, r.start+t)
-	}()
-	return c, stop
-}
-
-// abandon stops the run and takes over the workers that are still in an operation. The others exit
-// by themselves.
-func (r *run) abandon() {
-	r.stopped.Store(true)
-	for _, w := range r.workers {
-		for !w.takeOver() {
-			runtime.Gosched()
-		}
 	}
 }
 
