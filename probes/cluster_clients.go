@@ -16,15 +16,11 @@ import (
 // each of four stalled streams.
 const maxInFlight = 1024
 
-// newPublishClock returns the clock of a publish load. The precise clock sleeps in the kernel and
-// holds a P, which the goroutines that read the acknowledgements need.
-func newPublishClock() load.Clock { return load.NewTimerClock() }
-
 // openLoop returns the load that publishes to a group at its rate.
 func (rc *raftCluster) openLoop(group int, warmup, duration time.Duration) load.Config {
 	return load.Config{
 		Workers: max(1, maxInFlight/len(rc.spec.Streams)), Pacer: load.Open{Rate: rc.spec.Streams[group].PublishRate()},
-		Warmup: warmup, Duration: duration, Grace: grace, Clock: newPublishClock(),
+		Warmup: warmup, Duration: duration, Grace: grace,
 		Counter: rc.env.Meter.Counter(activity.Messages, rc.spec.Streams[group].BatchSize()),
 	}
 }

@@ -54,7 +54,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 		}
 		config := load.Config{
 			Workers: publishers[i], Pacer: load.Closed{Limit: int64(publishers[i]) * p.MaxRatePublishes},
-			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace, Clock: newPublishClock(),
+			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace,
 			Counter: rc.env.Meter.Counter(activity.Messages, g.BatchSize()),
 		}
 		return load.Run(ctx, config, func(_ int, n int64) error {

@@ -17,7 +17,7 @@ func TestMeterShowsStall(t *testing.T) {
 		var meter activity.Meter
 		const latency = 99 * time.Millisecond
 		config := load.Config{
-			Workers: 1, Duration: 2 * time.Second, Clock: load.NewTimerClock(), Counter: meter.Counter(activity.Messages, 5),
+			Workers: 1, Duration: 2 * time.Second, Counter: meter.Counter(activity.Messages, 5),
 		}
 		go func() {
 			_, _ = load.Run(t.Context(), config, func(_ int, n int64) error {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Clock is a monotonic clock.
+// Clock is a monotonic clock. It is an interface so that a test can simulate late wakeups.
 type Clock interface {
 	// Now returns the time since an arbitrary fixed origin.
 	Now() time.Duration
@@ -13,13 +13,9 @@ type Clock interface {
 	SleepUntil(ctx context.Context, t time.Duration)
 }
 
-// NewClock returns the most precise clock available. On Linux it wakes within tens of microseconds.
-// Elsewhere it is the same as NewTimerClock.
-func NewClock() Clock { return newPreciseClock() }
-
-// NewTimerClock returns a clock based on Go timers, which wake up to a millisecond late. It follows
-// the virtual time of testing/synctest.
-func NewTimerClock() Clock { return &timerClock{start: time.Now()} }
+// NewClock returns a clock based on Go timers. They wake up to a millisecond late, which an open loop
+// reports as Outcome.SchedDelay and not as latency. The clock follows the virtual time of testing/synctest.
+func NewClock() Clock { return &timerClock{start: time.Now()} }
 
 type timerClock struct{ start time.Time }
 
@@ -31,6 +27,7 @@ func (c *timerClock) SleepUntil(ctx context.Context, t time.Duration) {
 	}
 }
 
+// sleep returns after d, or when ctx is done.
 func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -47,7 +47,7 @@ func TestDueBefore(t *testing.T) {
 	}
 }
 
-func TestPreciseClockNeverWakesEarly(t *testing.T) {
+func TestClockNeverWakesEarly(t *testing.T) {
 	clock := NewClock()
 	for _, wait := range []time.Duration{-1, 0, 10 * time.Microsecond, 300 * time.Microsecond, 5 * time.Millisecond} {
 		until := clock.Now() + wait
@@ -58,7 +58,7 @@ func TestPreciseClockNeverWakesEarly(t *testing.T) {
 	}
 }
 
-func TestPreciseClockCancel(t *testing.T) {
+func TestClockCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	woke := make(chan struct{})
 	clock := NewClock()
@@ -70,7 +70,7 @@ func TestPreciseClockCancel(t *testing.T) {
 	<-woke // or the test times out
 }
 
-// BenchmarkLateness shows how late the precise clock wakes from a wait of 1 ms.
+// BenchmarkLateness shows how late the clock wakes from a wait of 1 ms.
 func BenchmarkLateness(b *testing.B) {
 	clock, late := NewClock(), time.Duration(0)
 	for b.Loop() {

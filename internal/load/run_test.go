@@ -25,7 +25,6 @@ func sleepOp(d time.Duration) func(int, int64) error {
 
 func mustRun(t *testing.T, ctx context.Context, cfg Config, op func(int, int64) error) Outcome {
 	t.Helper()
-	cfg.Clock = NewTimerClock()
 	out, err := Run(ctx, cfg, op)
 	if err != nil {
 		t.Fatalf("run: %v", err)
@@ -54,7 +53,7 @@ func TestRunWaitsForOtherRuns(t *testing.T) {
 	for other, want := range map[time.Duration]time.Duration{119*ms + ms/2: 120 * ms, time.Second: 200 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			go func() {
-				_, _ = Run(t.Context(), Config{Workers: 1, Duration: ms, Clock: NewTimerClock()}, sleepOp(other))
+				_, _ = Run(t.Context(), Config{Workers: 1, Duration: ms}, sleepOp(other))
 			}()
 			begin := time.Now()
 			out := mustRun(t, t.Context(), Config{Workers: 1, Duration: 50 * ms, Grace: 50 * ms}, sleepOp(time.Hour))
@@ -90,7 +89,7 @@ func TestOpenLoopLosesNoOperation(t *testing.T) {
 }
 
 func TestManyWorkersShareShards(t *testing.T) {
-	r := newRun(Config{Workers: 1024, Pacer: Open{Rate: 1}, Duration: time.Second, Clock: NewTimerClock()}, sleepOp(0))
+	r := newRun(Config{Workers: 1024, Pacer: Open{Rate: 1}, Duration: time.Second, Clock: NewClock()}, sleepOp(0))
 	shards := map[*measure.Shard]bool{}
 	for _, w := range r.workers {
 		shards[w.response], shards[w.schedDelay] = true, true
@@ -151,7 +150,7 @@ func (c lateClock) SleepUntil(ctx context.Context, t time.Duration) { c.Clock.Sl
 
 func TestLateWakeupIsSchedDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewTimerClock(), 5 * ms}}
+		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewClock(), 5 * ms}}
 		out, err := Run(t.Context(), cfg, sleepOp(ms))
 		if err != nil {
 			t.Fatal(err)
@@ -166,7 +165,7 @@ func TestLateWakeupIsSchedDelay(t *testing.T) {
 // Operations that become due during a late wakeup are not charged for it either.
 func TestBacklogAfterLateWakeupIsSchedDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewTimerClock(), 55 * ms}}
+		cfg := Config{Workers: 1, Pacer: Open{Rate: 100}, Duration: time.Second, Clock: lateClock{NewClock(), 55 * ms}}
 		out, err := Run(t.Context(), cfg, sleepOp(ms))
 		if err != nil {
 			t.Fatal(err)
@@ -285,7 +284,7 @@ func TestCancelDuringWarmup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 105*ms)
 		defer cancel()
-		out, err := Run(ctx, Config{Workers: 2, Duration: time.Second, Warmup: time.Minute, Clock: NewTimerClock()}, sleepOp(10*ms))
+		out, err := Run(ctx, Config{Workers: 2, Duration: time.Second, Warmup: time.Minute}, sleepOp(10*ms))
 		measured := out.Done != 0 || out.Unfinished != 0 || out.Elapsed != 0
 		if err == nil || measured {
 			t.Errorf("done %d, unfinished %d in %v, error %v", out.Done, out.Unfinished, out.Elapsed, err)
@@ -309,7 +308,7 @@ func TestCancelKeepsMeasurements(t *testing.T) {
 				defer close(hung)
 				ctx, cancel := context.WithTimeout(t.Context(), 1005*ms)
 				defer cancel()
-				cfg := Config{Workers: 2, Pacer: Open{Rate: 100}, Duration: time.Hour, Clock: NewTimerClock()}
+				cfg := Config{Workers: 2, Pacer: Open{Rate: 100}, Duration: time.Hour}
 				start := time.Now()
 				out, err := Run(ctx, cfg, func(_ int, n int64) error {
 					if c.hang && n == 50 {
@@ -464,7 +463,7 @@ func (l limitedPacer) Due(n int64) (time.Duration, bool) {
 // A closed loop with a limit ends after that many operations, and its rate covers only their time.
 func TestClosedLoopLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config := Config{Workers: 4, Pacer: Closed{Limit: 12}, Duration: time.Minute, Clock: NewTimerClock()}
+		config := Config{Workers: 4, Pacer: Closed{Limit: 12}, Duration: time.Minute}
 		out, err := Run(t.Context(), config, func(int, int64) error {
 			time.Sleep(time.Second)
 			return nil

@@ -323,8 +323,8 @@ func (c *check) runOpenLoop(
 ) error {
 	config := load.Config{
 		Workers: int(min(maxInFlight, math.Ceil(rate*jsload.PublishTimeout.Seconds()))),
-		Pacer:   load.Open{Rate: rate}, Clock: load.NewTimerClock(),
-		Warmup: c.warmup(), Duration: c.duration, Grace: jsload.PublishTimeout + time.Second,
+		Pacer:   load.Open{Rate: rate},
+		Warmup:  c.warmup(), Duration: c.duration, Grace: jsload.PublishTimeout + time.Second,
 	}
 	if c.req.AllowLive {
 		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}

@@ -196,7 +196,7 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 	g := layout.Workload.Streams[group]
 	var start time.Time
 	pacer := load.Open{Rate: g.PublishRate()}
-	config := load.Config{Workers: 1 + int(pacer.Rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour, Clock: load.NewTimerClock()}
+	config := load.Config{Workers: 1 + int(pacer.Rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour}
 	config.Started = func(now time.Time) { start = now }
 	_, _ = load.Run(ctx, config, func(_ int, n int64) error { // it ends with the error of ctx
 		offset, _ := pacer.Due(n)
