@@ -27,64 +27,81 @@ type Outcome struct {
 	FirstError error
 }
 
-// outcome combines the workers' results. It must be called after abandon.
-func (r *run) outcome(now time.Duration) Outcome {
-	out := Outcome{Response: r.response.Distribution()}
-	if !r.closed {
+// outcome combines the workers' results. It must be called after abandon, with the time of that call.
+func (r *run) outcome(abandonedAt time.Duration) Outcome {
+	out := Outcome{Response: r.response.Distribution(), FirstError: r.firstError()}
+	if !r.closedLoop {
 		out.SchedDelay = r.schedDelay.Distribution()
 	}
-	lastEnd, errorAt, reachedEnd := r.warmup, time.Duration(0), false
-	early := int64(0) // unfinished operations that were due in the warm-up
+	lastEnd := r.warmup
+	reachedEnd := false
+	var hungInWarmup int64 // unfinished operations that were due in the warm-up
 	for _, w := range r.workers {
 		out.Done += w.done
 		out.Failed += w.failed
 		lastEnd = max(lastEnd, w.lastEnd)
 		reachedEnd = reachedEnd || w.reachedEnd
-		if w.firstError != nil && (out.FirstError == nil || w.errorAt < errorAt) {
-			out.FirstError, errorAt = w.firstError, w.errorAt
-		}
 		// A hung operation counts even if it was due in the warm-up: it blocks its worker, so no
 		// later operation would reveal the hang.
-		if w.state.Load() == abandoned && now > r.warmup {
+		if w.state.Load() == abandoned && abandonedAt > r.warmup {
 			if w.due < r.warmup {
-				early++
+				hungInWarmup++
 			}
-			out.censor(now-r.warmup, now-w.from)
-			lastEnd = now
+			out.addUnfinished(abandonedAt-r.warmup, abandonedAt-w.responseStart)
+			lastEnd = abandonedAt
 		}
 	}
-	out.Missed = r.missed(out.Done + out.Failed + out.Unfinished - early)
-	out.Elapsed = max(lastEnd, r.measuredEnd(now, reachedEnd)) - r.warmup
-	out.Response.Failed, out.Response.Missed = out.Failed, out.Missed
+	startedAfterWarmup := out.Done + out.Failed + out.Unfinished - hungInWarmup
+	out.Missed = r.missed(startedAfterWarmup)
+	out.Elapsed = max(lastEnd, r.measuredEnd(abandonedAt, reachedEnd)) - r.warmup
+	out.Response.Failed = out.Failed
+	out.Response.Missed = out.Missed
 	return out
 }
 
-// censor records an operation that is still running. Its latency is only a lower bound, so it
+// firstError returns the earliest error of any worker, or nil.
+func (r *run) firstError() error {
+	var first error
+	var firstAt time.Duration
+	for _, w := range r.workers {
+		if w.firstError == nil {
+			continue
+		}
+		if first == nil || w.firstErrorAt < firstAt {
+			first = w.firstError
+			firstAt = w.firstErrorAt
+		}
+	}
+	return first
+}
+
+// addUnfinished records an operation that is still running. Its latency is only a lower bound, so it
 // counts as a stall but is in no quantile.
-func (out *Outcome) censor(at, response time.Duration) {
+func (out *Outcome) addUnfinished(at, response time.Duration) {
 	out.Unfinished++
 	out.Response.Censor(at.Seconds(), response.Seconds(), 1)
 }
 
-// missed returns the number of measured operations that were due before cancellation but not
-// started. This includes those of workers that stopped after errors.
-func (r *run) missed(begun int64) int64 {
-	if r.closed {
+// missed returns the number of operations that were due in the measured interval, before any cancellation,
+// but did not start. This includes the operations of workers that stopped after errors.
+func (r *run) missed(started int64) int64 {
+	if r.closedLoop {
 		return 0
 	}
 	until := min(r.end, time.Duration(r.canceledAt.Load()))
 	due := dueBefore(r.cfg.Pacer, until) - dueBefore(r.cfg.Pacer, r.warmup)
-	return max(due-begun, 0)
+	return max(due-started, 0)
 }
 
 // measuredEnd returns the end of the measured interval, which is early if the run was canceled or
-// all workers stopped.
-func (r *run) measuredEnd(now time.Duration, reachedEnd bool) time.Duration {
-	if canceled := time.Duration(r.canceledAt.Load()); canceled < r.end {
-		return max(canceled, r.warmup)
+// all workers stopped. reachedEnd is whether any worker ran until the planned end.
+func (r *run) measuredEnd(abandonedAt time.Duration, reachedEnd bool) time.Duration {
+	if canceledAt := time.Duration(r.canceledAt.Load()); canceledAt < r.end {
+		return max(canceledAt, r.warmup)
 	}
 	if reachedEnd {
 		return r.end
 	}
-	return min(max(now, r.warmup), r.end)
+	workersStoppedAt := max(abandonedAt, r.warmup)
+	return min(workersStoppedAt, r.end)
 }

@@ -22,25 +22,28 @@ const (
 	maxFailures = 100
 	// cancelTimeout is how long running operations may take to return after ctx is done.
 	cancelTimeout = time.Second
-	// maxQuiesce limits awaitOtherRuns. An operation that takes longer is slow with or without the
-	// added CPU wait.
+	// maxQuiesce limits the wait in awaitOtherRuns. An operation of another run that takes longer is slow
+	// with or without the CPU contention that the wait avoids.
 	maxQuiesce = 100 * time.Millisecond
 )
 
 // activeRuns counts the calls of Run in this process that are still running operations.
 var activeRuns atomic.Int64
 
-// Config describes a load.
+// Config describes a load. A run has three phases:
+//
+//	|---- Warmup ----|---- Duration ----|----- Grace -----|
+//	   not measured        measured       backlog finishes
 type Config struct {
 	Workers  int           // goroutines, at least 1
 	Pacer    Pacer         // nil means Closed{}
 	Duration time.Duration // how long to measure, after the warm-up
 	// Warmup is how long to run before measuring. An operation is measured if it was due after the
-	// warm-up. In closed loop, one that spans the end of the warm-up is also measured in full. One
-	// that never returns always counts as unfinished.
+	// warm-up. In closed loop, an operation that spans the end of the warm-up is also measured in full.
+	// An operation that never returns counts as unfinished, whenever it was due.
 	Warmup time.Duration
 	// Grace is how long after Duration the operations that were due may still start and finish.
-	// After it, they count as missed or unfinished. Zero waits until ctx is done.
+	// After that, they count as missed or unfinished. Zero waits until ctx is done.
 	Grace time.Duration
 	Clock Clock // nil means NewClock()
 	// Counter counts the successful operations, including those of the warm-up. Run starts and stops it.
@@ -49,7 +52,7 @@ type Config struct {
 	Started func(time.Time)
 	// Observe, if set, is called by the worker after each successful measured operation, but never
 	// after Run has returned. from and end delimit the response time, relative to the end of the
-	// warm-up; in closed loop from may be negative. It must not block, and should not allocate.
+	// warm-up; in closed loop from may be negative. Observe must not block, and should not allocate.
 	Observe func(worker int, from, end time.Duration)
 }
 
@@ -73,16 +76,19 @@ func Run(ctx context.Context, cfg Config, op func(worker int, n int64) error) (O
 	if err := cfg.validate(); err != nil {
 		return Outcome{}, err
 	}
+
 	r := newRun(cfg, op)
 	if cfg.Started != nil {
 		cfg.Started(time.Now().Add(-r.now()))
 	}
 	stopCounter := cfg.Counter.Start()
 	activeRuns.Add(1)
-	defer context.AfterFunc(ctx, r.cancel)()
+	stopWatchingCtx := context.AfterFunc(ctx, r.cancel)
+	defer stopWatchingCtx()
 	for _, w := range r.workers {
 		go w.work(ctx)
 	}
+
 	r.wait(ctx)
 	if ctx.Err() != nil {
 		r.cancel() // the AfterFunc may not have run yet
@@ -90,19 +96,22 @@ func Run(ctx context.Context, cfg Config, op func(worker int, n int64) error) (O
 	r.abandon()
 	stopCounter()
 	activeRuns.Add(-1)
+
 	ended := r.now()
 	r.awaitOtherRuns(ctx)
 	out := r.outcome(ended)
-	if err := context.Cause(ctx); err != nil && r.canceledAt.Load() < int64(r.end) {
+	endedEarly := r.canceledAt.Load() < int64(r.end)
+	if err := context.Cause(ctx); err != nil && endedEarly {
 		return out, fmt.Errorf("load stopped after %v: %w", out.Elapsed.Round(time.Millisecond), err)
 	}
 	return out, nil
 }
 
-// awaitOtherRuns waits for concurrent loads to finish. Merging histograms takes milliseconds of
-// CPU, which would inflate the latency of their last operations.
+// awaitOtherRuns waits up to maxQuiesce for the other loads of this process to finish. Merging this run's
+// histograms takes milliseconds of CPU, which would inflate the latency of their last operations.
 func (r *run) awaitOtherRuns(ctx context.Context) {
-	for until := r.now() + maxQuiesce; activeRuns.Load() > 0 && r.now() < until && ctx.Err() == nil; {
+	deadline := r.now() + maxQuiesce
+	for activeRuns.Load() > 0 && r.now() < deadline && ctx.Err() == nil {
 		r.clock.SleepUntil(ctx, r.clock.Now()+time.Millisecond)
 	}
 }
@@ -124,62 +133,75 @@ func (cfg *Config) validate() error {
 // run is the state of one call of Run. Times are relative to start. The fields that every operation
 // reads come first, to share cache lines.
 type run struct {
-	clock    Clock
-	op       func(worker int, n int64) error
-	observe  func(worker int, from, end time.Duration)
-	start    time.Duration // on clock
-	warmup   time.Duration
-	end      time.Duration // of the measured interval
-	deadline time.Duration // no operation starts after it
-	closed   bool
-	stopped  atomic.Bool // no further operation may start
+	clock      Clock
+	op         func(worker int, n int64) error
+	observe    func(worker int, from, end time.Duration)
+	start      time.Duration // as read from clock
+	warmup     time.Duration
+	end        time.Duration // of the measured interval
+	deadline   time.Duration // end of the grace period; no operation starts later
+	closedLoop bool
+	stopped    atomic.Bool // no further operation may start
 
 	cfg     Config
 	workers []*worker
 
 	response, schedDelay *measure.Recorder
 
-	canceledAt atomic.Int64 // MaxInt64 until ctx is done
-	running    atomic.Int64 // workers that have not returned
-	finished   chan struct{}
-	next       atomic.Int64 // the next operation, in open loop
+	canceledAt atomic.Int64  // MaxInt64 until ctx is done
+	running    atomic.Int64  // workers that have not returned
+	finished   chan struct{} // closed when running reaches 0
+	next       atomic.Int64  // the next operation, in open loop
 }
 
-// maxShards limits memory, at half a megabyte per shard. Further workers share shards.
+// maxShards limits the memory for histograms, at half a megabyte per shard. Further workers share shards.
 const maxShards = 64
 
+// newRun allocates a run and its workers. The run's time starts when newRun returns.
 func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	r := &run{
-		clock: cfg.Clock, op: op, observe: cfg.Observe, cfg: cfg, finished: make(chan struct{}),
-		warmup: cfg.Warmup, end: cfg.Warmup + cfg.Duration, deadline: math.MaxInt64,
+		clock:    cfg.Clock,
+		op:       op,
+		observe:  cfg.Observe,
+		warmup:   cfg.Warmup,
+		end:      cfg.Warmup + cfg.Duration,
+		deadline: math.MaxInt64,
+		cfg:      cfg,
+		finished: make(chan struct{}),
 	}
 	if cfg.Grace > 0 {
 		r.deadline = r.end + cfg.Grace
 	}
-	_, r.closed = cfg.Pacer.(Closed)
+	_, r.closedLoop = cfg.Pacer.(Closed)
 	r.canceledAt.Store(math.MaxInt64)
 	r.running.Store(int64(cfg.Workers))
-	shards := min(cfg.Workers, maxShards)
-	r.response = measure.NewRecorder(shards, cfg.Duration)
-	if !r.closed {
-		r.schedDelay = measure.NewRecorder(shards, cfg.Duration)
-	}
-	locks := make([]sync.Mutex, shards)
-	for i := range cfg.Workers {
-		shard := i % shards
-		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
-		if !r.closed {
-			w.schedDelay = r.schedDelay.Shard(shard)
-		}
-		if cfg.Workers > shards {
-			w.shardMu = &locks[shard]
-		}
-		r.workers = append(r.workers, w)
-	}
+	r.createWorkers()
 	r.start = r.clock.Now()
 	return r
 }
 
+// createWorkers creates the recorders and the workers, and assigns the shards to the workers in turn.
+func (r *run) createWorkers() {
+	shards := min(r.cfg.Workers, maxShards)
+	r.response = measure.NewRecorder(shards, r.cfg.Duration)
+	if !r.closedLoop {
+		r.schedDelay = measure.NewRecorder(shards, r.cfg.Duration)
+	}
+	locks := make([]sync.Mutex, shards)
+	for i := range r.cfg.Workers {
+		shard := i % shards
+		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
+		if !r.closedLoop {
+			w.schedDelay = r.schedDelay.Shard(shard)
+		}
+		if r.cfg.Workers > shards {
+			w.shardMu = &locks[shard]
+		}
+		r.workers = append(r.workers, w)
+	}
+}
+
+// now returns the time since the start of the warm-up.
 func (r *run) now() time.Duration { return r.clock.Now() - r.start }
 
 // cancel stops the run and records when it was first canceled.
@@ -191,34 +213,39 @@ func (r *run) cancel() {
 // wait returns when all workers have exited, the grace period is over, or cancelTimeout after ctx
 // is done.
 func (r *run) wait(ctx context.Context) {
-	var overdue <-chan struct{}
+	var graceOver <-chan struct{} // nil without a grace period, so it never fires
 	if r.cfg.Grace > 0 {
-		done, stop := r.timer(ctx, r.deadline)
+		reached, stop := r.timer(ctx, r.deadline)
 		defer stop()
-		overdue = done
+		graceOver = reached
 	}
 	select {
 	case <-r.finished:
-		return
-	case <-overdue:
-		if ctx.Err() == nil {
-			return
+	case <-graceOver:
+		if ctx.Err() != nil { // the timer also fires on cancellation
+			r.waitAfterCancel(ctx)
 		}
 	case <-ctx.Done():
+		r.waitAfterCancel(ctx)
 	}
+}
+
+// waitAfterCancel gives the running operations cancelTimeout to return, or the grace period if that is
+// shorter.
+func (r *run) waitAfterCancel(ctx context.Context) {
 	timeout := cancelTimeout
 	if r.cfg.Grace > 0 {
 		timeout = min(timeout, r.cfg.Grace)
 	}
-	settled, stop := r.timer(context.WithoutCancel(ctx), r.now()+timeout)
+	timedOut, stop := r.timer(context.WithoutCancel(ctx), r.now()+timeout)
 	defer stop()
 	select {
 	case <-r.finished:
-	case <-settled:
+	case <-timedOut:
 	}
 }
 
-// timer returns a channel that is closed at t or when ctx is done. stop releases it.
+// timer returns a channel that is closed at t or when ctx is done. stop releases the timer.
 func (r *run) timer(ctx context.Context, t time.Duration) (reached <-chan struct{}, stop func()) {
 	ctx, stop = context.WithCancel(ctx)
 	c := make(chan struct{})
@@ -229,8 +256,8 @@ func (r *run) timer(ctx context.Context, t time.Duration) (reached <-chan struct
 	return c, stop
 }
 
-// abandon stops the run and takes over the workers that are still in an operation. The others exit
-// by themselves.
+// abandon stops the run, and returns once no worker can write its fields any more. It takes over the workers
+// that are still in an operation, and waits for the others to exit.
 func (r *run) abandon() {
 	r.stopped.Store(true)
 	for _, w := range r.workers {

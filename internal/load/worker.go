@@ -9,15 +9,17 @@ import (
 	"storebench/results/measure"
 )
 
-// A worker's state is either the start time of its running operation plus 1, which is positive, or
-// one of these.
+// During an operation, a worker's state is the positive value of runningState. Otherwise it is one of these.
 const (
-	owned     = 0  // between operations; the worker may write its fields
-	exited    = -1 // the worker has returned
-	abandoned = -2 // Run took over the fields during an operation
+	betweenOps = 0  // the worker may write its fields
+	exited     = -1 // the worker has returned
+	abandoned  = -2 // Run took over the fields during an operation
 )
 
-// worker is the state of one goroutine. The goroutine writes its fields only while state is owned.
+// runningState returns the state of a worker whose operation began at start, which may be 0.
+func runningState(start time.Duration) int64 { return int64(start) + 1 }
+
+// worker is the state of one goroutine. The goroutine writes its fields only while state is betweenOps.
 // Run reads them only after it has seen exited or has swapped in abandoned. A hung operation
 // therefore loses no results, and causes no race if it returns later.
 type worker struct {
@@ -25,11 +27,11 @@ type worker struct {
 	id    int
 	state atomic.Int64
 
-	// The running operation's scheduled start, and the start of its response time.
-	due, from time.Duration
+	due           time.Duration // scheduled start of the running operation
+	responseStart time.Duration // when its response time began: due, or a later wakeup
 
-	woke  time.Duration // when the worker last woke from waiting for an operation
-	taken int64         // operations started, in closed loop
+	wokeAt     time.Duration // when the worker last woke from waiting for an operation
+	opsStarted int64         // in closed loop only
 
 	response, schedDelay *measure.Shard
 	shardMu              *sync.Mutex // guards the shards if they are shared; otherwise nil
@@ -37,15 +39,16 @@ type worker struct {
 	done, failed        int64
 	consecutiveFailures int
 	firstError          error
-	errorAt             time.Duration
-	lastEnd             time.Duration // of a measured operation
+	firstErrorAt        time.Duration
+	lastEnd             time.Duration // of the last measured operation
 	reachedEnd          bool          // exited at the end of the measured interval
 }
 
 // work runs operations until none is due, the run stops, or maxFailures of them fail in a row.
 func (w *worker) work(ctx context.Context) {
 	defer w.exit()
-	for now := w.now(); !w.stopped.Load(); {
+	now := w.now()
+	for !w.stopped.Load() {
 		n := w.nextOp()
 		start, ok := w.begin(ctx, n, now)
 		if !ok {
@@ -53,8 +56,8 @@ func (w *worker) work(ctx context.Context) {
 		}
 		err := w.op(w.id, n)
 		now = w.now()
-		if !w.state.CompareAndSwap(int64(start)+1, owned) {
-			return
+		if !w.state.CompareAndSwap(runningState(start), betweenOps) {
+			return // abandoned
 		}
 		w.record(now, err)
 		if w.consecutiveFailures >= maxFailures {
@@ -63,19 +66,20 @@ func (w *worker) work(ctx context.Context) {
 	}
 }
 
-// nextOp returns the number of the worker's next operation. In closed loop the workers avoid a
-// shared counter.
+// nextOp returns the number of the worker's next operation. In closed loop, worker i takes the numbers i,
+// i+Workers, i+2*Workers and so on, which avoids contention on a shared counter.
 func (w *worker) nextOp() int64 {
-	if !w.closed {
+	if !w.closedLoop {
 		return w.next.Add(1) - 1
 	}
-	w.taken++
-	return (w.taken-1)*int64(w.cfg.Workers) + int64(w.id)
+	n := w.opsStarted*int64(w.cfg.Workers) + int64(w.id)
+	w.opsStarted++
+	return n
 }
 
-// exit marks the worker as exited. The last one closes finished.
+// exit marks the worker as exited. The last worker closes finished.
 func (w *worker) exit() {
-	w.state.CompareAndSwap(owned, exited)
+	w.state.CompareAndSwap(betweenOps, exited)
 	if w.running.Add(-1) == 0 {
 		close(w.finished)
 	}
@@ -88,7 +92,7 @@ func (w *worker) begin(ctx context.Context, n int64, now time.Duration) (time.Du
 	if !ok {
 		return 0, false
 	}
-	if w.closed {
+	if w.closedLoop {
 		due = now
 	}
 	switch {
@@ -101,28 +105,32 @@ func (w *worker) begin(ctx context.Context, n int64, now time.Duration) (time.Du
 		if w.stopped.Load() || now < due {
 			return 0, false
 		}
-		w.woke = now
-	case now >= w.deadline: // missed
+		w.wokeAt = now
+	case now >= w.deadline: // the grace period is over, so the operation is missed
 		w.reachedEnd = true
 		return 0, false
 	}
-	// A late wakeup is caused by the machine, also for the operations that became due during it. It
-	// counts as scheduling delay, not as response time.
-	w.due, w.from = due, max(due, w.woke)
-	w.state.Store(int64(now) + 1)
+	// A late wakeup is the machine's fault, so it counts as scheduling delay and not as response time. The
+	// same applies to the operations that became due while the worker overslept.
+	w.due = due
+	w.responseStart = max(due, w.wokeAt)
+	w.state.Store(runningState(now))
 	return now, true
 }
 
-// measured reports whether the operation that ended at end counts. In closed loop, one that spans
-// the end of the warm-up does, because nothing else would show that stall. In open loop, the
-// operations queued behind it do.
-func (w *worker) measured(end time.Duration) bool {
-	return w.due >= w.warmup || w.closed && end > w.warmup
+// isMeasured reports whether the current operation, which ended at end, counts. In closed loop, an operation
+// that spans the end of the warm-up counts, because nothing else would show that stall. In open loop, the
+// operations queued behind it show the stall.
+func (w *worker) isMeasured(end time.Duration) bool {
+	if w.due >= w.warmup {
+		return true
+	}
+	return w.closedLoop && end > w.warmup
 }
 
 // record counts a finished operation, and records its latency if it succeeded after the warm-up.
 func (w *worker) record(end time.Duration, err error) {
-	measured := w.measured(end)
+	measured := w.isMeasured(end)
 	if measured {
 		w.lastEnd = end
 	}
@@ -131,27 +139,27 @@ func (w *worker) record(end time.Duration, err error) {
 		return
 	}
 	w.consecutiveFailures = 0
-	w.cfg.Counter.Add(w.id, end-w.from)
+	w.cfg.Counter.Add(w.id, end-w.responseStart)
 	if !measured {
 		return
 	}
 	w.done++
-	since := end - w.warmup
-	w.recordLatency(since)
+	w.recordLatency(end)
 	if w.observe != nil {
-		w.observe(w.id, w.from-w.warmup, since)
+		w.observe(w.id, w.responseStart-w.warmup, end-w.warmup)
 	}
 }
 
-// recordLatency records an operation that ended at since, relative to the end of the warm-up.
-func (w *worker) recordLatency(since time.Duration) {
+// recordLatency records the response time and the scheduling delay of the current operation.
+func (w *worker) recordLatency(end time.Duration) {
 	if w.shardMu != nil {
 		w.shardMu.Lock()
 		defer w.shardMu.Unlock()
 	}
-	w.response.Record(since, since+w.warmup-w.from)
-	if !w.closed {
-		w.schedDelay.Record(since, w.from-w.due)
+	sinceWarmup := end - w.warmup
+	w.response.Record(sinceWarmup, end-w.responseStart)
+	if !w.closedLoop {
+		w.schedDelay.Record(sinceWarmup, w.responseStart-w.due)
 	}
 }
 
@@ -162,12 +170,19 @@ func (w *worker) fail(end time.Duration, measured bool, err error) {
 		w.failed++
 	}
 	if w.firstError == nil {
-		w.firstError, w.errorAt = err, end
+		w.firstError = err
+		w.firstErrorAt = end
 	}
 }
 
 // takeOver tries to claim the worker's fields for Run, and reports whether it succeeded.
 func (w *worker) takeOver() bool {
-	state := w.state.Load()
-	return state < owned || state > owned && w.state.CompareAndSwap(state, abandoned)
+	switch state := w.state.Load(); state {
+	case exited, abandoned:
+		return true
+	case betweenOps:
+		return false
+	default: // in an operation
+		return w.state.CompareAndSwap(state, abandoned)
+	}
 }
