@@ -11,18 +11,24 @@ import (
 func (h *CanaryHandle) run() {
 	defer close(h.done)
 	h.lastProgress = h.sample()
-	for running := true; running && h.err == nil; {
-		running, h.err = h.runRound()
+	for {
+		running, err := h.runRound()
+		if err != nil || !running {
+			h.err = err
+			return
+		}
 	}
 }
 
-// deviceSample is a reading of the device's counters. requests counts completions, and is 0 without
-// device statistics. stalledSince is when requests began to be in flight without any completing.
+// deviceSample is a reading of the device's counters.
 type deviceSample struct {
-	at, stalledSince time.Time
-	requests         uint64
-	stepOps          uint64
-	inFlight         bool
+	at       time.Time
+	requests uint64 // completed so far; 0 without device statistics
+	inFlight bool   // the device has more requests
+	stepOps  uint64 // calls to NoteProgress so far
+	// stalledSince is the time since which requests have been in flight without any completing. It equals
+	// at if the device is idle or making progress.
+	stalledSince time.Time
 }
 
 // sample reads the device's counters and stores the reading in h.latest.
@@ -30,44 +36,58 @@ func (h *CanaryHandle) sample() deviceSample {
 	s := deviceSample{at: time.Now(), stepOps: h.stepOps.Load()}
 	s.stalledSince = s.at
 	s.requests, s.inFlight = h.target.Completed()
-	if s.inFlight && h.latest.inFlight && s.requests == h.latest.requests {
+	stillStalled := s.inFlight && h.latest.inFlight && s.requests == h.latest.requests
+	if stillStalled {
 		s.stalledSince = h.latest.stalledSince
 	}
 	h.latest = s
 	return s
 }
 
-// runRound writes for canaryRoundDuration and reports whether the canary should continue.
+// runRound writes for canaryRoundDuration, and reports a round if it recorded any write. It returns whether
+// the canary should continue.
 func (h *CanaryHandle) runRound() (running bool, err error) {
-	recorder, observed := measure.NewRecorder(1, canaryRoundDuration), time.Duration(0)
-	start, stopSampler, until := h.lastProgress.at, h.target.Sample(), time.Now().Add(canaryRoundDuration)
-	prevMin := h.minLatency
+	recorder := measure.NewRecorder(1, canaryRoundDuration)
+	start := h.lastProgress.at
+	stopSampler := h.target.Sample()
+	deadline := time.Now().Add(canaryRoundDuration)
+	previousMinLatency := h.minLatency
 	h.minLatency = maxCanaryPause / pauseFactor
-	for running = true; running && time.Now().Before(until); {
-		running = h.sleep()
+
+	var observed time.Duration // excludes the time in which the volume was responding to a step
+	running = true
+	for running && time.Now().Before(deadline) {
+		running = h.sleep() // after Stop, the iteration continues with the final write
 		began := time.Now()
-		latency, wrote, err := h.maybeWrite()
+		latency, shouldRecord, err := h.maybeWrite()
 		if err != nil {
 			return false, err
 		}
-		if h.nextPause = canaryInterval; wrote || latency > 0 { // a write that is not recorded still loads the volume
-			elapsed := time.Since(began)
-			h.minLatency = min(h.minLatency, elapsed)
-			h.nextPause = max(canaryInterval-elapsed, pauseFactor*min(prevMin, h.minLatency))
+		h.nextPause = canaryInterval
+		if shouldRecord || latency > 0 { // a write that is not recorded still loads the volume
+			h.adaptPause(time.Since(began), previousMinLatency)
 		}
-		if !wrote {
-			continue
+		if shouldRecord {
+			now := h.sample()
+			recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, canaryInterval)
+			observed += now.at.Sub(h.lastProgress.at)
+			h.lastProgress = now
 		}
-		now := h.sample()
-		recorder.Shard(0).RecordSpan(now.at.Sub(start), latency, canaryInterval)
-		observed += now.at.Sub(h.lastProgress.at)
-		h.lastProgress = now
 	}
 	if observed > 0 {
 		stalls := measure.Latency(metrics.IOStall, recorder.Distribution())
 		h.report(measure.NewRound(start, observed, stopSampler(), stalls))
 	}
 	return running, nil
+}
+
+// adaptPause sets the pause after a write that took elapsed; see pauseFactor. previousMinLatency is the
+// minimum latency of the previous round.
+func (h *CanaryHandle) adaptPause(elapsed, previousMinLatency time.Duration) {
+	h.minLatency = min(h.minLatency, elapsed)
+	recentMinLatency := min(previousMinLatency, h.minLatency)
+	restOfInterval := canaryInterval - elapsed
+	h.nextPause = max(restOfInterval, pauseFactor*recentMinLatency)
 }
 
 // sleep pauses until the next write and reports whether the canary should continue.
@@ -80,80 +100,128 @@ func (h *CanaryHandle) sleep() bool {
 	}
 }
 
-// maybeWrite makes one write, unless a step is measuring and the volume is responding to it. That
-// time is excluded from the canary's observed time.
-func (h *CanaryHandle) maybeWrite() (latency time.Duration, wrote bool, err error) {
+// maybeWrite makes one write, unless a step is measuring and the volume is responding to that step.
+// shouldRecord is false if there was no write, or if its latency is no evidence about the volume.
+func (h *CanaryHandle) maybeWrite() (latency time.Duration, shouldRecord bool, err error) {
 	h.writing <- struct{}{}
 	defer func() { <-h.writing }()
 	now := h.sample()
-	step, noDevice := h.step.Load(), now.requests == 0
-	if step != nil {
-		threshold := idleThreshold
-		deviceProgressed := now.requests != h.lastProgress.requests
-		stepProgressed := !step.NeedsCanary || now.stepOps != h.lastProgress.stepOps
-		if deviceProgressed || noDevice && stepProgressed {
-			h.lastProgress = now
-		} else if step.MeasuresDemand || now.inFlight && !step.SmallSyncs {
-			threshold = stallThreshold
-		}
-		if now.at.Sub(h.lastProgress.at) < threshold {
-			return 0, false, nil
-		}
+	step := h.step.Load()
+	if step == nil {
+		return h.timeWrite(now.stalledSince)
 	}
-	latency, wrote, err = h.timeWrite(now.stalledSince)
-	if step != nil && noDevice && latency < stallThreshold { // it may have queued behind the step
+
+	if h.madeProgress(step, now) {
+		h.lastProgress = now
+		return 0, false, nil
+	}
+	if now.at.Sub(h.lastProgress.at) < progressTimeout(step, now) {
+		return 0, false, nil
+	}
+
+	latency, shouldRecord, err = h.timeWrite(now.stalledSince)
+	noDeviceStats := now.requests == 0
+	if noDeviceStats && latency < stallThreshold { // the write may only have queued behind the step's I/O
 		h.lastProgress = h.sample()
 		return latency, false, err
 	}
-	return latency, wrote, err
+	return latency, shouldRecord, err
+}
+
+// madeProgress reports whether the volume has responded to a step since h.lastProgress. Without device
+// statistics it relies on NoteProgress, and assumes progress for a step that does not need the canary.
+func (h *CanaryHandle) madeProgress(step *Info, now deviceSample) bool {
+	deviceProgressed := now.requests != h.lastProgress.requests
+	if deviceProgressed {
+		return true
+	}
+	noDeviceStats := now.requests == 0
+	stepProgressed := !step.NeedsCanary || now.stepOps != h.lastProgress.stepOps
+	return noDeviceStats && stepProgressed
+}
+
+// progressTimeout returns how long the volume may go without progress during a step before the canary writes.
+func progressTimeout(step *Info, now deviceSample) time.Duration {
+	mayBeInLargeSync := now.inFlight && !step.SmallSyncs
+	if step.MeasuresDemand || mayBeInLargeSync {
+		return stallThreshold
+	}
+	return idleThreshold
+}
+
+// canaryWrite is the result of CanaryTarget.Write.
+type canaryWrite struct {
+	end     time.Time
+	cpuWait time.Duration
+	err     error
 }
 
 // timeWrite makes a durable write and returns its latency, excluding CPU wait.
 //
-// If the device completes other requests meanwhile, the latency is the longest interval without a
-// completion, because an fsync queues behind other writes on any volume. If the device is stalled
-// from the start, the interval begins at since. If the step was aborted and no stall was observed,
-// the latency is unknown.
-func (h *CanaryHandle) timeWrite(since time.Time) (latency time.Duration, known bool, err error) {
-	type result struct {
-		at      time.Time
-		cpuWait time.Duration
-		err     error
-	}
-	initial, done := h.sample(), make(chan result, 1)
-	last := initial
+// An fsync queues behind other writes on any volume. So if the device completes other requests meanwhile,
+// the latency is only the longest interval without a completion:
+//
+//	canary's write       |--------------------------------|
+//	other completions        x   x                  x   x
+//	latency                      |------------------|
+//
+// If the device is stalled from the start, the first interval begins at stalledSince. After an aborted
+// step, timeWrite may return before the write does; known is then false unless a stall was observed.
+func (h *CanaryHandle) timeWrite(stalledSince time.Time) (latency time.Duration, known bool, err error) {
+	initial := h.sample()
+	done := make(chan canaryWrite, 1)
 	go func() {
 		cpuWait, err := h.target.Write()
-		done <- result{time.Now(), cpuWait, err}
+		done <- canaryWrite{end: time.Now(), cpuWait: cpuWait, err: err}
 	}()
-	for first := true; ; first = false {
+
+	gapStart := initial // the start of the current interval without a completion
+	var longestGap time.Duration
+	for firstPoll := true; ; firstPoll = false {
 		select {
-		case e := <-done:
+		case write := <-done:
 			completed := h.sample().requests
-			if needed := completed - initial.requests; h.ownRequests == 0 || needed < h.ownRequests {
-				h.ownRequests = needed
-			}
-			tail := e.at.Sub(last.at)
-			// Completion times are unknown, so assume even spacing.
-			if since := completed - last.requests; since > h.ownRequests {
-				tail /= time.Duration(since - h.ownRequests + 1)
-			}
-			return max(0, max(latency, tail)-e.cpuWait), true, e.err
+			h.updateOwnRequests(completed - initial.requests)
+			finalGap := h.meanGap(write.end.Sub(gapStart.at), completed-gapStart.requests)
+			longestGap = max(longestGap, finalGap)
+			return max(0, longestGap-write.cpuWait), true, write.err
 		case <-time.After(canaryInterval):
 		}
+
 		now := h.sample()
+		stalled := now.requests > 0 && now.requests == gapStart.requests
+		othersCompleted := now.requests-initial.requests > h.ownRequests
 		switch {
-		case now.requests > 0 && now.requests == last.requests: // stalled
-			if first {
-				last.at = since
+		case stalled:
+			if firstPoll {
+				gapStart.at = stalledSince
 			}
-			if latency = max(latency, now.at.Sub(last.at)); h.aborted.Load() && latency >= abortedStallTimeout {
-				return latency, true, nil
+			longestGap = max(longestGap, now.at.Sub(gapStart.at))
+			if h.aborted.Load() && longestGap >= abortedStallTimeout {
+				return longestGap, true, nil
 			}
 		case h.aborted.Load():
-			return latency, latency > 0, nil
-		case now.requests-initial.requests > h.ownRequests:
-			last = now
+			return longestGap, longestGap > 0, nil
+		case othersCompleted:
+			gapStart = now
 		}
 	}
+}
+
+// updateOwnRequests notes how many requests the device completed during one write. The smallest such count
+// estimates the requests of the write itself.
+func (h *CanaryHandle) updateOwnRequests(completed uint64) {
+	if h.ownRequests == 0 || completed < h.ownRequests {
+		h.ownRequests = completed
+	}
+}
+
+// meanGap returns the mean time between completions in an interval in which the device completed the given
+// number of requests, including the canary's own. The completion times are unknown, so it assumes even spacing.
+func (h *CanaryHandle) meanGap(interval time.Duration, completed uint64) time.Duration {
+	if completed <= h.ownRequests {
+		return interval
+	}
+	others := completed - h.ownRequests
+	return interval / time.Duration(others+1)
 }

@@ -18,9 +18,13 @@ const SmallWrite = 2300
 
 // CanaryTarget is the canary's interface to a volume, which may be simulated.
 type CanaryTarget struct {
-	Write     func() (cpuWait time.Duration, err error) // makes a small durable write; cpuWait is run-queue time
-	Completed func() (requests uint64, more bool)       // see sampling.Completions
-	Sample    func() (stop func() measure.SystemStats)  // samples system statistics until stop is called
+	// Write makes a small durable write. cpuWait is how long its thread waited on the run queue.
+	Write func() (cpuWait time.Duration, err error)
+	// Completed returns the device's count of completed requests, or 0 without device statistics, and
+	// whether more are in flight; see sampling.Completions.
+	Completed func() (requests uint64, more bool)
+	// Sample samples system statistics until stop is called.
+	Sample func() (stop func() measure.SystemStats)
 }
 
 // newCanaryTarget returns a target that calls write and reads the counters of device.
@@ -51,7 +55,8 @@ func WriteDurably(name string, size int64) (fsync time.Duration, err error) {
 	written := time.Now()
 	err = errors.Join(err, volume.SyncData(f))
 	fsync = time.Since(written)
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return 0, fmt.Errorf("canary: %w", err)
 	}
 	return fsync, nil
