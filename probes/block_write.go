@@ -9,7 +9,7 @@ import (
 	"storebench/results/measure"
 )
 
-// BlockWrite measures StoreMsg on real streams, with one writer each that never pauses. StoreMsg holds
+// BlockWrite measures StoreMsg on real streams, with one closed-loop writer per stream. StoreMsg holds
 // the locks of the stream and its store, so one slow write blocks the whole stream.
 type BlockWrite struct{ Stores }
 
@@ -17,13 +17,15 @@ type BlockWrite struct{ Stores }
 func (p *BlockWrite) Info() Info {
 	const blockBuffer = 4 << 20
 	return Info{
-		Metrics: []metrics.Metric{metrics.BlockWrite}, Footprint: p.footprint(), Overhead: grace + closeTimeout,
-		Memory: int64(p.Streams) * (blockBuffer + int64(p.Size)),
+		Metrics:   []metrics.Metric{metrics.BlockWrite},
+		Footprint: p.footprint(),
+		Overhead:  grace + closeTimeout,
+		Memory:    int64(p.Streams) * (blockBuffer + int64(p.Size)),
 	}
 }
 
 // openStreams starts a server and creates the streams.
-func (p *BlockWrite) openStreams(ctx context.Context, env *Env) (*streams, error) {
+func (p *BlockWrite) openStreams(ctx context.Context, env *Env) (*storeSet, error) {
 	return p.open(ctx, env, natsfs.NewKey(), func(server *natsfs.Server, i int) (*natsfs.Store, error) {
 		return server.CreateStream(ctx, natsfs.StreamConfig{
 			Name: streamName(i), Subjects: []string{streamSubject(i)}, MaxBytes: maxStoreBytes,
@@ -38,14 +40,16 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	if err != nil {
 		return nil, err
 	}
-	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now().Add(env.Warmup)
-	all, runErr := env.timeCalls(ctx, p.Streams, func(i int) (time.Duration, error) {
+	sampler := env.StartSampler()
+	semaphoreWaits := s.semaphoreWaitsAfter(env.Warmup)
+	start := time.Now().Add(env.Warmup)
+	out, runErr := env.timeCalls(ctx, p.Streams, func(i int) (time.Duration, error) {
 		return s.payloads.timeStoreMsg(s.stores[i], s.subjects[i])
 	})
 	stats := sampler.Stop()
-	stats.Semaphore = waits()
+	stats.Semaphore = semaphoreWaits()
 
-	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(metrics.BlockWrite, all.Response))
+	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metrics.BlockWrite, out.Response))
 	round.Warnings = s.warnings()
-	return measure.Rounds{round}, joinErrors(runErr, outcomeError(all), s.close(ctx))
+	return measure.Rounds{round}, joinErrors(runErr, outcomeError(out), s.close(ctx))
 }

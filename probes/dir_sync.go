@@ -15,14 +15,17 @@ import (
 
 // DirSync renames files and syncs their directory, without any NATS code. This is the second half
 // of how nats-server writes a vote, a snapshot or a key (writeAtomically in filestore.go). Compared
-// with Fsync, it shows whether the volume makes names as durable as contents.
+// with Fsync, it shows whether syncing a directory entry is as fast as syncing file data.
 type DirSync struct{}
 
 // Info implements Probe.
 func (*DirSync) Info() Info {
 	return Info{
-		Metrics: []metrics.Metric{metrics.DirSync}, Footprint: Footprint{Bytes: 2 * 4096, Files: 2},
-		Overhead: grace, SmallSyncs: true, NeedsCanary: true,
+		Metrics:     []metrics.Metric{metrics.DirSync},
+		Footprint:   Footprint{Bytes: 2 * fileBlockBytes, Files: 2}, // the directory and its file
+		Overhead:    grace,
+		SmallSyncs:  true,
+		NeedsCanary: true,
 	}
 }
 
@@ -32,9 +35,9 @@ type renamer struct {
 	from, to string
 }
 
-// tavBytes is the size of nats-server's term and vote file: 8 bytes of term and 8 of peer ID
+// termVoteBytes is the size of nats-server's term and vote file: 8 bytes of term and 8 of peer ID
 // (writeTermVote in raft.go).
-const tavBytes = 16
+const termVoteBytes = 16
 
 // syncsDirs is false on Windows, where nats-server does not sync directories either
 // (canFsyncDirectories).
@@ -46,17 +49,19 @@ func (*DirSync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, err
 	}
-	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
+	sampler := env.StartSampler()
+	start := time.Now().Add(env.Warmup)
 	out, runErr := load.Run(ctx, env.closedLoop(1), func(int, int64) error { return r.rename() })
 	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.DirSync, out.Response))
 	outErr := outcomeError(out)
-	if !errors.Is(outErr, ErrAborted) {
-		err = r.dir.Close()
+	var closeErr error
+	if !errors.Is(outErr, ErrAborted) { // otherwise an fsync is still using the directory
+		closeErr = r.dir.Close()
 	}
 	if !syncsDirs {
 		round.Warnings = []string{"only the rename was measured: this operating system cannot fsync a directory"}
 	}
-	return measure.Rounds{round}, joinErrors(runErr, outErr, err)
+	return measure.Rounds{round}, joinErrors(runErr, outErr, closeErr)
 }
 
 // newRenamer creates the directory at path and its file.
@@ -65,7 +70,7 @@ func newRenamer(path string) (*renamer, error) {
 		return nil, err
 	}
 	r := &renamer{from: filepath.Join(path, "tav.idx"), to: filepath.Join(path, "tav.idx.tmp")}
-	if err := os.WriteFile(r.from, make([]byte, tavBytes), 0o600); err != nil {
+	if err := os.WriteFile(r.from, make([]byte, termVoteBytes), 0o600); err != nil {
 		return nil, err
 	}
 	var err error

@@ -13,7 +13,7 @@ import (
 	"storebench/results/measure"
 )
 
-// closeTimeout limits the shutdown of a server. After it, the server is left to exit with the
+// closeTimeout limits the shutdown of a server. After the timeout, the server is left to exit with the
 // worker.
 const closeTimeout = 3 * time.Second
 
@@ -32,12 +32,13 @@ func startServer(ctx context.Context, s workload.Server, dir string, key natsfs.
 // maxServerWarnings limits the nats-server log lines in a round's warnings.
 const maxServerWarnings = 5
 
-// serverWarnings returns the first distinct warnings of a server after the first skip, with dir elided
-// from paths.
+// serverWarnings returns up to maxServerWarnings distinct warnings from the server's log. It ignores the first
+// skip lines, and abbreviates dir in paths.
 func serverWarnings(server *natsfs.Server, skip int, dir string) (warnings []string) {
 	const separator = string(filepath.Separator)
 	lines := server.Warnings()
-	for _, line := range lines[min(skip, len(lines)):] {
+	skip = min(skip, len(lines))
+	for _, line := range lines[skip:] {
 		line = "nats-server: " + strings.ReplaceAll(line, dir+separator, "…"+separator)
 		if len(warnings) < maxServerWarnings && !slices.Contains(warnings, line) {
 			warnings = append(warnings, line)

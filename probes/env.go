@@ -16,7 +16,7 @@ type Env struct {
 	Device   string        // the name in /proc/diskstats of the volume's block device, if known
 	// Canary is the canary that runs alongside the round, or nil.
 	Canary *CanaryHandle
-	// Meter gets the operations that the progress line shows. It may be nil.
+	// Meter counts the operations that the progress line shows. It may be nil.
 	Meter *activity.Meter
 	// Probe describes the round to the canary.
 	Probe Info
@@ -25,27 +25,26 @@ type Env struct {
 	// FreeMemory returns the bytes available to this process, given its cgroup limits, or 0 if
 	// unknown. It may be nil.
 	FreeMemory func() int64
-	// Locks are the round's open, locked scratch directories. A child process that writes to them
-	// must inherit them, so that they are not cleaned while it runs.
+	// Locks are the round's open, locked scratch directories. A child process that writes there must
+	// inherit these files, so that the directories are not cleaned up while the child runs.
 	Locks []*os.File
 }
 
 // StartSampler starts sampling system statistics, and pauses the canary until the sampler is stopped.
-// The CPU time of the processes in ours counts as the round's own.
-func (env *Env) StartSampler(ours ...int) *sampling.Sampler {
+// The CPU time of the processes in ownPIDs counts as the round's own.
+func (env *Env) StartSampler(ownPIDs ...int) *sampling.Sampler {
 	if env.Canary == nil {
-		return sampling.StartSampler(env.Device, ours...)
+		return sampling.StartSampler(env.Device, ownPIDs...)
 	}
 	resume := env.Canary.Pause(env.Probe)
-	sampler := sampling.StartSampler(env.Device, ours...)
+	sampler := sampling.StartSampler(env.Device, ownPIDs...)
 	sampler.OnStop(resume)
 	return sampler
 }
 
-// RaftEnv selects the servers of a cluster and their storage. Its directory is empty and private
-// to the round.
+// RaftEnv selects the servers of a cluster and their storage.
 type RaftEnv struct {
 	Program string // path of a nats-server binary; empty for the embedded server
 	Version string // of Program
-	Memory  string // a tmpfs directory for the second and third server
+	Memory  string // an empty tmpfs directory, private to the round, for the second and third server
 }

@@ -12,28 +12,32 @@ import (
 // worker must exit without removing its directory.
 var ErrAborted = errors.New("aborted with writes in flight")
 
-// joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that it
+// joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that an abort
 // cannot hide a failure of the volume.
 func joinErrors(errs ...error) error {
 	aborted := false
-	var rest []error
+	var others []error
 	for _, err := range errs {
 		if errors.Is(err, ErrAborted) {
 			aborted = true
 		} else {
-			rest = append(rest, err)
+			others = append(others, err)
 		}
 	}
-	if err := errors.Join(rest...); err != nil || !aborted {
+	if err := errors.Join(others...); err != nil {
 		return err
 	}
-	return ErrAborted
+	if aborted {
+		return ErrAborted
+	}
+	return nil
 }
 
-// withVolumeError recovers the errno behind an error from nats-server's log or API, which carry
-// only text. It writes and syncs a small file in dir and, if that fails too, wraps both errors. It
-// skips the check once ctx is done: that explains err, and a hung volume would block another
-// thread.
+// withVolumeError recovers the errno behind an error from nats-server's log or API, which carry only text.
+// It writes and syncs a small file in dir and, if that write fails too, wraps both errors.
+//
+// The test write is skipped once ctx is done: the cancellation explains err, and a hung volume would block
+// another thread.
 func withVolumeError(ctx context.Context, dir string, err error) error {
 	if ctx.Err() != nil {
 		return err

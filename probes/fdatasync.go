@@ -14,17 +14,20 @@ import (
 )
 
 // Fdatasync appends to plain files, and times the fdatasync after each write. It runs no nats-server code, so it
-// can be compared with fio. With SmallWrite, it is the benchmark for etcd's write-ahead log
+// can be compared with fio. With a Size of SmallWrite, it is the benchmark for etcd's write-ahead log
 // (Olivi and Spreitzer, "Using fio to tell whether your storage is fast enough for etcd").
 type Fdatasync struct {
 	Size        units.Size // of each write
 	Concurrency int        // writers, with one file each
 }
 
-// fileBytes returns the size of a file at which its writer starts over.
+// fileBytes returns the size at which a writer truncates its file.
 func (p *Fdatasync) fileBytes() int64 {
-	const allWriters, smallest = 32 << 20, 1 << 20
-	return max(allWriters/int64(p.Concurrency), smallest)
+	const (
+		totalBytes = 32 << 20 // shared by all writers
+		minBytes   = 1 << 20
+	)
+	return max(totalBytes/int64(p.Concurrency), minBytes)
 }
 
 // Info implements Probe.
@@ -32,7 +35,8 @@ func (p *Fdatasync) Info() Info {
 	writers := int64(p.Concurrency)
 	info := syncedWritesInfo(p.Size, p.Concurrency)
 	info.Metrics = []metrics.Metric{metrics.Fdatasync}
-	info.Footprint = Footprint{Bytes: writers * (p.fileBytes() + int64(p.Size) + 4096), Files: writers}
+	bytesPerFile := p.fileBytes() + int64(p.Size) + fileBlockBytes // the last write may exceed the limit
+	info.Footprint = Footprint{Bytes: writers * bytesPerFile, Files: writers}
 	info.Memory = writers * int64(p.Size)
 	return info
 }

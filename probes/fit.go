@@ -17,8 +17,8 @@ type Limits struct {
 
 // Fitter is a probe that can scale itself down.
 type Fitter interface {
-	// Fit adapts the probe to limits. It returns a caveat for the report, or "". It may replace the
-	// probe's slices, but does not modify them.
+	// Fit adapts the probe to limits. It returns a caveat for the report, or "". Fit may replace the
+	// probe's slices, but does not modify their elements, which the caller may share.
 	Fit(limits Limits) string
 }
 

@@ -21,14 +21,16 @@ type WriteFullState struct {
 }
 
 // maxStateSubjects limits the setup time and the memory. It also keeps the CPU time to encode a state well
-// below 100 ms, so that a call of that length is evidence against the volume. The file then has 2.2 MB.
+// below 100 ms, so that a call of 100 ms is evidence against the volume. With this many subjects, the state file
+// has 2.2 MB.
 const maxStateSubjects = 100_000
 
-// MostSubjects returns the most subjects of one stream of w: its keys, or those that its consumers filter on.
+// MostSubjects returns the largest number of subjects in any one stream of w. A stream's subjects are its keys,
+// or the subjects that its consumers filter on.
 func MostSubjects(w workload.Workload) (most int) {
 	for _, g := range w.Clone().Streams {
 		// Only the first stream of a group is laid out, since it has the largest share.
-		firstShare := func(total int) int { return (total + g.Count - 1) / g.Count }
+		firstShare := func(total int) int { return (total + g.Count - 1) / g.Count } // rounds up
 		g.Keys = firstShare(g.EffectiveKeys())
 		for i, c := range g.Consumers {
 			g.Consumers[i].Count = firstShare(c.Count)
@@ -40,7 +42,7 @@ func MostSubjects(w workload.Workload) (most int) {
 	return most
 }
 
-// limitSubjects lowers the subjects to limit. It returns a caveat if there were more.
+// limitSubjects lowers p.Subjects to limit. It returns a caveat if there were more, and otherwise "".
 func (p *WriteFullState) limitSubjects(limit int) (caveat string) {
 	if p.Subjects <= limit {
 		return ""
@@ -56,43 +58,49 @@ func (p *WriteFullState) Fit(Limits) string {
 	return p.limitSubjects(max(1, maxStateSubjects/p.Streams))
 }
 
-// bounded returns the probe as it runs, and a caveat or "". Its messages are small enough for a stream to hold
-// one per subject, with their headers.
-func (p *WriteFullState) bounded() (_ WriteFullState, caveat string) {
-	const payloadBytes = maxStoreBytes / 4
-	b := *p
-	caveat = b.limitSubjects(maxStateSubjects)
-	b.Size = min(b.Size, units.Size(payloadBytes/max(1, b.Subjects)))
-	return b, caveat
+// withinLimits returns a copy of the probe as it runs, and a caveat or "". The copy has at most
+// maxStateSubjects, and messages small enough for a stream to hold one per subject, with their headers.
+func (p *WriteFullState) withinLimits() (limited WriteFullState, caveat string) {
+	const maxPayloadBytes = maxStoreBytes / 4 // of all messages of a stream
+	limited = *p
+	caveat = limited.limitSubjects(maxStateSubjects)
+	messages := max(1, limited.Subjects)
+	limited.Size = min(limited.Size, units.Size(maxPayloadBytes/messages))
+	return limited, caveat
 }
 
 // Info implements Probe.
 func (p *WriteFullState) Info() Info {
-	const stateBytesPerSubject, memoryPerSubject = 32, 1024
-	b, _ := p.bounded()
-	subjects := int64(b.Streams) * int64(b.Subjects)
-	info := b.stateInfo(int64(b.Subjects) * int64(b.Size))
+	const (
+		stateBytesPerSubject = 32
+		memoryPerSubject     = 1024
+	)
+	limited, _ := p.withinLimits()
+	totalSubjects := int64(limited.Streams) * int64(limited.Subjects)
+	info := limited.stateInfo(int64(limited.Subjects) * int64(limited.Size))
 	info.Metrics = []metrics.Metric{metrics.WriteFullState, metrics.StateSize}
-	info.Footprint.Bytes += subjects * stateBytesPerSubject
-	info.Memory = subjects * memoryPerSubject
-	info.SmallSyncs = b.Streams <= maxCanaryQueueOps && subjects <= maxStateSubjects
+	info.Footprint.Bytes += totalSubjects * stateBytesPerSubject
+	info.Memory = totalSubjects * memoryPerSubject
+	info.SmallSyncs = limited.Streams <= maxCanaryQueueOps && totalSubjects <= maxStateSubjects
 	return info
 }
 
 // Run implements Probe.
 func (p *WriteFullState) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	b, caveat := p.bounded()
-	rounds, err := b.withStates(ctx, env, b.Subjects, runAlone)
+	limited, caveat := p.withinLimits()
+	rounds, err := limited.withPrefilledStores(ctx, env, limited.Subjects, measureStateWrites)
 	if caveat != "" && len(rounds) > 0 {
 		rounds[0].Warnings = append(rounds[0].Warnings, caveat)
 	}
 	return rounds, err
 }
 
-// runAlone writes states back to back, with one caller per stream. Each marks the state dirty
-// first, because a clean state is not written.
-func runAlone(ctx context.Context, env *Env, s *streams) (measure.Rounds, error) {
-	sampler, waits, start := env.StartSampler(), s.waitsAfter(env.Warmup), time.Now().Add(env.Warmup)
+// measureStateWrites writes state files back to back, with one goroutine per stream. Each call marks the state
+// dirty first, because a clean state is not written.
+func measureStateWrites(ctx context.Context, env *Env, s *storeSet) (measure.Rounds, error) {
+	sampler := env.StartSampler()
+	semaphoreWaits := s.semaphoreWaitsAfter(env.Warmup)
+	start := time.Now().Add(env.Warmup)
 	out, runErr := env.timeCalls(ctx, len(s.stores), func(stream int) (time.Duration, error) {
 		s.stores[stream].MarkDirty()
 		begin := time.Now()
@@ -100,7 +108,7 @@ func runAlone(ctx context.Context, env *Env, s *streams) (measure.Rounds, error)
 		return time.Since(begin), err
 	})
 	stats := sampler.Stop()
-	stats.Semaphore = waits()
+	stats.Semaphore = semaphoreWaits()
 
 	round := measure.NewRound(start, out.Elapsed, stats, measure.Latency(metrics.WriteFullState, out.Response))
 	outErr := outcomeError(out)

@@ -8,20 +8,19 @@ import (
 	"time"
 
 	"storebench/internal/activity"
-	"storebench/internal/load"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/results/measure"
 )
 
-// WriteFullStateStall writes a state file while the periodic sync holds the locks that it needs. The
-// state is as small as the one that took 66 s in an outage: one block, and no subjects.
+// WriteFullStateStall writes a state file while the periodic sync holds the locks that the write needs.
+// The state is as small as the one that took 66 s in an outage: one block, and no subjects.
 type WriteFullStateStall struct{ Stores }
 
 const (
 	// dirtyBytes are written to a stream before its sync, unless each write is synced.
 	dirtyBytes = 1 << 20
-	// syncedStreams is the most streams that a round syncs, one at a time.
+	// syncedStreams is the max number of streams that a round syncs, one at a time.
 	syncedStreams = 2
 )
 
@@ -34,34 +33,33 @@ func (p *WriteFullStateStall) Info() Info {
 
 // Run implements Probe.
 func (p *WriteFullStateStall) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	return p.withStates(ctx, env, 0, p.runDuringSyncs)
+	return p.withPrefilledStores(ctx, env, 0, p.measureDuringSyncs)
 }
 
-// runDuringSyncs syncs one stream after another, and writes its state file meanwhile.
-func (p *WriteFullStateStall) runDuringSyncs(ctx context.Context, env *Env, s *streams) (measure.Rounds, error) {
+// measureDuringSyncs syncs one stream after another, and writes its state file meanwhile.
+func (p *WriteFullStateStall) measureDuringSyncs(ctx context.Context, env *Env, s *storeSet) (measure.Rounds, error) {
 	stores := s.stores[:min(syncedStreams, len(s.stores))]
 	for i := range stores {
-		if err := p.dirty(s, i); err != nil {
+		if err := p.makeDirty(s, i); err != nil {
 			return nil, fmt.Errorf("fill stream %d: %w", i, err)
 		}
 	}
-	writer := &stateWriter{streams: s, clock: load.NewClock(), inFlight: map[int]time.Duration{}}
-	writer.counter = env.Meter.Counter(activity.Operations, 1)
-	defer writer.counter.Start()()
-	sampler, start := env.StartSampler(), time.Now()
-	writer.origin = writer.clock.Now()
+	writer := &stateWriter{
+		streams:  s,
+		counter:  env.Meter.Counter(activity.Operations, 1),
+		inFlight: map[int]time.Time{},
+	}
+	stopCounter := writer.counter.Start()
+	defer stopCounter()
+	sampler := env.StartSampler()
+	start := time.Now()
+	writer.start = start
 
 	timeoutCtx, cancel := context.WithTimeoutCause(ctx, env.Duration+syncGrace, ErrAborted)
 	defer cancel()
 	err := await(timeoutCtx, func() error {
-		for i, store := range stores {
-			var calls sync.WaitGroup
-			done := make(chan struct{})
-			calls.Go(func() { writer.writeDuringSync(i, done) })
-			err := store.SyncBlocks()
-			close(done)
-			calls.Wait()
-			if err != nil {
+		for i := range stores {
+			if err := writer.syncWhileWriting(i); err != nil {
 				return fmt.Errorf("sync stream %d: %w", i, err)
 			}
 		}
@@ -75,12 +73,12 @@ func (p *WriteFullStateStall) runDuringSyncs(ctx context.Context, env *Env, s *s
 	if err == nil {
 		round.Add(stateSize(s))
 	}
-	return measure.Rounds{round}, joinErrors(err, writer.firstError())
+	return measure.Rounds{round}, joinErrors(err, writer.writeErrors())
 }
 
-// dirty gives a stream dirtyBytes to sync, and at least one message. It writes the state file, which
-// the sync also covers.
-func (p *WriteFullStateStall) dirty(s *streams, stream int) error {
+// makeDirty stores dirtyBytes in a stream, and at least one message, so that its sync has work to do. It also
+// writes the state file, because the sync covers that file too.
+func (p *WriteFullStateStall) makeDirty(s *storeSet, stream int) error {
 	messages := max(1, dirtyBytes/int64(p.Size))
 	if p.Server.SyncAlways() {
 		messages = 1
@@ -96,95 +94,118 @@ func (p *WriteFullStateStall) dirty(s *streams, stream int) error {
 // statePause separates the state writes, so that they do not monopolize the store's lock.
 const statePause = 5 * time.Millisecond
 
-// stateCall is one call of WriteFullState. end is relative to the end of the warm-up, and lockWait
-// is how long a reader that arrived with the call waited for the store's lock.
-type stateCall struct{ end, latency, lockWait time.Duration }
+// stateCall is one call of WriteFullState.
+type stateCall struct {
+	end      time.Duration // since the start of the round
+	latency  time.Duration
+	lockWait time.Duration // how long a reader that arrived with the call waited for the store's lock
+}
 
 // stateWriter calls WriteFullState during each sync and records the calls.
 type stateWriter struct {
-	streams *streams
-	clock   load.Clock
-	origin  time.Duration
+	streams *storeSet
+	start   time.Time // of the round
 	counter activity.Counter
 
+	// mu guards the rest, which is read while a call may be hung.
 	mu           sync.Mutex
 	syncsStarted int64
-	worst        []stateCall           // the slowest call of each sync
-	inFlight     map[int]time.Duration // start of the running call, by stream
-	err          error
+	slowest      []stateCall       // the slowest call of each finished sync
+	inFlight     map[int]time.Time // start of the running call, by stream
+	err          error             // of all failed calls
 }
 
-// writeDuringSync writes the state repeatedly until done is closed.
-func (w *stateWriter) writeDuringSync(stream int, done <-chan struct{}) {
-	w.locked(func() { w.syncsStarted++ })
-	var worst stateCall
+// syncWhileWriting syncs a stream's blocks while another goroutine keeps writing its state. It returns the
+// error of the sync.
+func (w *stateWriter) syncWhileWriting(stream int) error {
+	var writer sync.WaitGroup
+	synced := make(chan struct{})
+	writer.Go(func() { w.writeUntil(stream, synced) })
+	err := w.streams.stores[stream].SyncBlocks()
+	close(synced)
+	writer.Wait()
+	return err
+}
+
+// writeUntil writes a stream's state repeatedly until synced is closed, and records the slowest call.
+func (w *stateWriter) writeUntil(stream int, synced <-chan struct{}) {
+	w.withLock(func() { w.syncsStarted++ })
+	var slowest stateCall
 	for {
-		w.locked(func() { w.inFlight[stream] = w.clock.Now() })
-		c, err := w.writeState(w.streams.stores[stream])
+		w.withLock(func() { w.inFlight[stream] = time.Now() })
+		call, err := w.writeState(w.streams.stores[stream])
 		if err == nil {
-			w.counter.Add(stream, c.latency)
+			w.counter.Add(stream, call.latency)
 		}
-		if c.latency >= worst.latency {
-			worst = c
+		if call.latency >= slowest.latency {
+			slowest = call
 		}
-		w.locked(func() {
+		w.withLock(func() {
 			w.err = errors.Join(w.err, err)
 			delete(w.inFlight, stream)
 		})
 		select {
 		case <-time.After(statePause):
-		case <-done:
-			w.locked(func() { w.worst = append(w.worst, worst) })
+		case <-synced:
+			w.withLock(func() { w.slowest = append(w.slowest, slowest) })
 			return
 		}
 	}
 }
 
-// locked calls fn with mu held.
-func (w *stateWriter) locked(fn func()) {
+// withLock calls fn with mu held.
+func (w *stateWriter) withLock(fn func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	fn()
 }
 
 // writeState writes the state once. A concurrent reader times the wait for the store's lock, which
-// the call takes first. That excludes block locks, encoding, the file write and the final store
-// lock.
+// WriteFullState takes first. That wait excludes the block locks, the encoding, the file write and the
+// final store lock.
 func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
-	locked := make(chan time.Duration, 1)
-	begin := w.clock.Now()
+	readerWait := make(chan time.Duration, 1)
+	begin := time.Now()
 	go func() {
 		store.WaitReadLock()
-		locked <- w.clock.Now() - begin
+		readerWait <- time.Since(begin)
 	}()
 	store.MarkDirty() // as a new message would; a clean state is not written
 	err := store.WriteFullState()
-	end := w.clock.Now()
-	return stateCall{end: end - w.origin, latency: end - begin, lockWait: min(<-locked, end-begin)}, err
+	end := time.Now()
+
+	latency := end.Sub(begin)
+	lockWait := min(<-readerWait, latency)
+	return stateCall{end: end.Sub(w.start), latency: latency, lockWait: lockWait}, err
 }
 
-func (w *stateWriter) firstError() error {
+// writeErrors returns the errors of all failed calls so far, or nil.
+func (w *stateWriter) writeErrors() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// measurements returns the slowest call of each sync and its lock wait. A call may still be running.
+// measurements returns the latency and the lock wait of the slowest call of each sync. A call that is still
+// running counts as unfinished.
 func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	calls, lock := measure.NewRecorder(1, elapsed), measure.NewRecorder(1, elapsed)
-	for _, c := range w.worst {
-		calls.Shard(0).Record(c.end, c.latency)
-		lock.Shard(0).Record(c.end, c.lockWait)
+	latencies := measure.NewRecorder(1, elapsed)
+	lockWaits := measure.NewRecorder(1, elapsed)
+	for _, call := range w.slowest {
+		latencies.Shard(0).Record(call.end, call.latency)
+		lockWaits.Shard(0).Record(call.end, call.lockWait)
 	}
-	perSync, now := calls.Distribution(), w.clock.Now()
-	for _, start := range w.inFlight {
-		perSync.Censor((now - w.origin).Seconds(), (now - start).Seconds(), 1)
+	perSync := latencies.Distribution()
+	now := time.Now()
+	for _, begin := range w.inFlight {
+		perSync.Censor(now.Sub(w.start).Seconds(), now.Sub(begin).Seconds(), 1)
 	}
-	perSync.Unfinished = w.syncsStarted - int64(len(w.worst)) // includes syncs that were aborted between two calls
+	// A sync that was aborted between two calls has no call in flight, but is unfinished too.
+	perSync.Unfinished = w.syncsStarted - int64(len(w.slowest))
 	return []measure.Measurement{
 		measure.Latency(metrics.WriteFullStateStall, perSync),
-		measure.Latency(metrics.StoreLockWait, lock.Distribution()),
+		measure.Latency(metrics.StoreLockWait, lockWaits.Distribution()),
 	}
 }

@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,24 +11,31 @@ import (
 	"storebench/results/measure"
 )
 
-// stateInfo returns what both probes need if each stream gets payload bytes.
-func (p Stores) stateInfo(payload int64) Info {
-	const smallFiles = 64 << 10 // per stream
-	// A message of one byte takes 64 in a block.
-	stored := min(int64(p.Streams)*(payload+64*payload/int64(p.Size)), p.footprint().Bytes)
+// stateInfo returns the part of Info that WriteFullState and WriteFullStateStall have in common.
+// payloadBytes is the total payload of one stream.
+func (p Stores) stateInfo(payloadBytes int64) Info {
+	const (
+		recordOverhead = 64       // per message in a block
+		smallFiles     = 64 << 10 // per stream
+		serverBytes    = 1 << 20
+	)
+	streams := int64(p.Streams)
+	full := p.footprint()
+	blockBytesPerStream := payloadBytes + recordOverhead*payloadBytes/int64(p.Size)
+	blockBytes := min(streams*blockBytesPerStream, full.Bytes)
 	return Info{
-		Footprint:   Footprint{Bytes: stored + int64(p.Streams)*smallFiles + 1<<20, Files: p.footprint().Files},
-		Overhead:    syncGrace + closeTimeout + prefillTime(stored),
+		Footprint:   Footprint{Bytes: blockBytes + streams*smallFiles + serverBytes, Files: full.Files},
+		Overhead:    syncGrace + closeTimeout + prefillTime(blockBytes),
 		ParallelIO:  p.Streams,
 		NeedsCanary: !p.Server.SyncAlways() && p.Streams <= maxCanaryQueueOps,
 	}
 }
 
-// withStates creates the streams with one message per subject, and calls run. They are standalone
-// stores, because a server would choose its own block size. They flush asynchronously until reopen, to
-// speed up the prefill.
-func (p Stores) withStates(
-	ctx context.Context, env *Env, subjects int, run func(context.Context, *Env, *streams) (measure.Rounds, error),
+// withPrefilledStores creates the streams with one message per subject, calls run, and closes them. They are
+// standalone stores, because a server would choose its own block size. To speed up the prefill, they flush
+// asynchronously until they are reopened.
+func (p Stores) withPrefilledStores(
+	ctx context.Context, env *Env, subjects int, run func(context.Context, *Env, *storeSet) (measure.Rounds, error),
 ) (measure.Rounds, error) {
 	const blockSize = 4 << 20
 	key := natsfs.NewKey()
@@ -46,7 +52,8 @@ func (p Stores) withStates(
 	if err != nil {
 		return nil, err
 	}
-	if err = prefillSubjects(ctx, s, subjects); err == nil {
+	err = prefillSubjects(ctx, s, subjects)
+	if err == nil {
 		err = reopen(s, p.Server.SyncAlways())
 	}
 	if err != nil {
@@ -59,15 +66,21 @@ func (p Stores) withStates(
 	return rounds, joinErrors(err, s.close(ctx))
 }
 
-// prefillSubjects stores a message for each subject, or one without a subject. Later writes add none.
-func prefillSubjects(ctx context.Context, s *streams, subjects int) error {
+// prefillSubjects stores a message for each subject of each stream. If subjects is 0, it stores one message
+// without a subject. It leaves the last subject in s.subjects, so that later writes add no new one.
+func prefillSubjects(ctx context.Context, s *storeSet, subjects int) error {
 	for i, store := range s.stores {
+		s.subjects[i] = ""
 		for n := range max(1, subjects) {
-			if s.subjects[i] = ""; subjects > 0 {
+			if subjects > 0 {
 				s.subjects[i] = fmt.Sprintf("%s.%d", streamSubject(i), n)
 			}
-			if _, err := s.payloads.storeMsg(store, s.subjects[i]); err != nil || ctx.Err() != nil {
-				return fmt.Errorf("fill stream %d: %w", i, cmp.Or(err, context.Cause(ctx)))
+			_, err := s.payloads.storeMsg(store, s.subjects[i])
+			if err == nil {
+				err = context.Cause(ctx)
+			}
+			if err != nil {
+				return fmt.Errorf("fill stream %d: %w", i, err)
 			}
 		}
 	}
@@ -76,7 +89,7 @@ func prefillSubjects(ctx context.Context, s *streams, subjects int) error {
 
 // reopen closes, syncs and reopens the stores, so that the round's syncs do not include the
 // prefill.
-func reopen(s *streams, syncAlways bool) error {
+func reopen(s *storeSet, syncAlways bool) error {
 	for _, store := range s.stores {
 		if err := store.Close(); err != nil {
 			return err
@@ -87,10 +100,11 @@ func reopen(s *streams, syncAlways bool) error {
 	}
 	for i, store := range s.stores {
 		cfg := store.Config()
-		cfg.AsyncFlush, cfg.SyncAlways = false, syncAlways
+		cfg.AsyncFlush = false
+		cfg.SyncAlways = syncAlways
 		reopened, err := s.server.OpenStore(store.Dir(), cfg)
 		if err != nil {
-			s.stores = s.stores[:i] // the rest are closed
+			s.stores = s.stores[:i] // the rest are already closed
 			return err
 		}
 		s.stores[i] = reopened
@@ -99,7 +113,7 @@ func reopen(s *streams, syncAlways bool) error {
 }
 
 // stateSize returns the size of the largest state file.
-func stateSize(s *streams) measure.Measurement {
+func stateSize(s *storeSet) measure.Measurement {
 	size := int64(0)
 	for _, store := range s.stores {
 		if info, err := os.Stat(filepath.Join(store.Dir(), "msgs", "index.db")); err == nil {

@@ -16,9 +16,9 @@ import (
 	"storebench/results/measure"
 )
 
-// LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page cache.
-// At startup each stream and Raft log does so. For those 8 bytes, nats-server reads and decrypts a whole
-// encrypted block while it holds the I/O semaphore.
+// LastChecksum reads the last checksum of many blocks concurrently, with a cold and a warm page cache. Each
+// stream and Raft log makes that read at startup. For the 8 bytes of the checksum, nats-server reads and
+// decrypts a whole encrypted block while it holds the I/O semaphore.
 type LastChecksum struct {
 	Server      workload.Server
 	Concurrency int   // stores, with one full block each
@@ -35,12 +35,18 @@ func LargestBlockSize(w workload.Workload) (largest int64) {
 
 // Info implements Probe.
 func (p *LastChecksum) Info() Info {
-	stored, files := int64(p.Concurrency)*p.BlockSize, int64(p.Concurrency)*16
+	const (
+		filesPerStore = 16
+		serverFiles   = 64
+		serverBytes   = 1 << 20
+	)
+	stored := int64(p.Concurrency) * p.BlockSize
+	files := int64(p.Concurrency) * filesPerStore
 	return Info{
 		Metrics: []metrics.Metric{
 			metrics.LastChecksum, metrics.LastChecksumDisk, metrics.LastChecksumWarm, metrics.LastChecksumBatch,
 		},
-		Footprint: Footprint{Bytes: stored + files*4096 + 1<<20, Files: files + 64},
+		Footprint: Footprint{Bytes: stored + files*fileBlockBytes + serverBytes, Files: files + serverFiles},
 		Memory:    2 * stored, // the cold and the warm read
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),
 
@@ -50,22 +56,26 @@ func (p *LastChecksum) Info() Info {
 }
 
 // Run implements Probe. It makes at least one pair of cold and warm reads.
-func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ measure.Rounds, err error) {
+func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	s, err := p.open(ctx, env)
 	if err != nil {
 		return nil, err
 	}
-	recorder := func() *measure.Recorder { return measure.NewRecorder(1, env.Duration) }
 	r := &checksumReader{
-		stores: s.stores, dir: filepath.Join(env.Dir, "stores"), counters: s.server.SemaphoreStats,
-		cold: recorder(), warm: recorder(), disk: recorder(),
+		stores:         s.stores,
+		dir:            filepath.Join(env.Dir, "stores"),
+		semaphoreStats: s.server.SemaphoreStats,
+		cold:           measure.NewRecorder(1, env.Duration),
+		warm:           measure.NewRecorder(1, env.Duration),
+		disk:           measure.NewRecorder(1, env.Duration),
+		coldReads:      env.Meter.Counter(activity.Operations, 1),
 	}
-	r.coldReads = env.Meter.Counter(activity.Operations, 1)
 	stopCounter := r.coldReads.Start()
-	end := time.Now().Add(env.Warmup)
-	for err == nil && time.Now().Before(end) {
+	warmupEnd := time.Now().Add(env.Warmup)
+	for err == nil && time.Now().Before(warmupEnd) {
 		err = r.readColdAndWarm(ctx, false)
 	}
+
 	sampler := env.StartSampler()
 	r.start = time.Now()
 	for err == nil && (r.pairs == 0 || time.Since(r.start) < env.Duration) {
@@ -74,6 +84,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ measure.Rounds, err
 	stopCounter()
 	stats := sampler.Stop()
 	stats.Semaphore = toSemaphoreWaits(r.waits)
+
 	round := r.round(stats)
 	round.Warnings = s.warnings()
 	return measure.Rounds{round}, joinErrors(err, s.close(ctx))
@@ -81,12 +92,12 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (_ measure.Rounds, err
 
 // open creates stores of one full block each and reopens them, because the checksum may be read
 // only from a store that has not been written to.
-func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
+func (p *LastChecksum) open(ctx context.Context, env *Env) (*storeSet, error) {
 	server, err := startServer(ctx, workload.Server{Semaphore: p.Server.Semaphore}, env.Dir, natsfs.Key{})
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	s := &streams{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
+	s := &storeSet{server: server, dir: env.Dir, startupWarnings: len(server.Warnings())}
 	if err := p.createStores(ctx, env, s); err != nil {
 		return nil, joinErrors(withVolumeError(ctx, env.Dir, err), s.close(ctx))
 	}
@@ -94,7 +105,7 @@ func (p *LastChecksum) open(ctx context.Context, env *Env) (*streams, error) {
 }
 
 // createStores fills Concurrency stores, reopens them into s.stores, and syncs the file system.
-func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *streams) error {
+func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *storeSet) error {
 	const messagesPerBlock = 64
 	messageSize := units.Size(p.BlockSize / messagesPerBlock)
 	key := natsfs.NewKey()
@@ -125,17 +136,18 @@ type checksumReader struct {
 	stores []*natsfs.Store
 	dir    string // holds the stores' files
 
-	counters func() natsfs.SemaphoreStats // the server's I/O semaphore counters
-	waits    natsfs.SemaphoreStats        // during the measured cold reads
+	semaphoreStats func() natsfs.SemaphoreStats // reads the server's I/O semaphore counters
+	waits          natsfs.SemaphoreStats        // during the measured cold reads
 
-	start            time.Time
-	pairs            int
-	unfinished       int64         // reads still running at the timeout
-	abortedAfter     time.Duration // how long those had run
-	totalDrain       time.Duration
-	cache            *measure.Cache
-	cold, warm, disk *measure.Recorder
-	coldReads        activity.Counter
+	start          time.Time      // of the measurement
+	pairs          int            // measured pairs of a cold and a warm batch
+	unfinished     int64          // reads still running at the timeout
+	abortedAfter   time.Duration  // how long the unfinished reads had run
+	totalBatchTime time.Duration  // sum of the times for a whole cold batch
+	cache          *measure.Cache // what remained cached after the evictions
+	cold, warm     *measure.Recorder
+	disk           *measure.Recorder // the cold minus the warm latency
+	coldReads      activity.Counter
 }
 
 // readColdAndWarm drops the page cache and reads all checksums twice. measured is false during
@@ -146,13 +158,11 @@ func (r *checksumReader) readColdAndWarm(ctx context.Context, measured bool) err
 	if err != nil {
 		return err
 	}
-	before := r.counters()
+
+	before := r.semaphoreStats()
 	cold, err := r.readAll(ctx)
 	if measured {
-		waits := r.counters().Sub(before)
-		waits.Waits, waits.Wait = waits.Waits+r.waits.Waits, waits.Wait+r.waits.Wait
-		waits.MaxWait = max(waits.MaxWait, r.waits.MaxWait)
-		r.waits = waits
+		r.addWaits(r.semaphoreStats().Sub(before))
 	}
 	if err != nil {
 		return err
@@ -160,31 +170,52 @@ func (r *checksumReader) readColdAndWarm(ctx context.Context, measured bool) err
 	for _, latency := range cold {
 		r.coldReads.Add(0, latency)
 	}
+
 	warm, err := r.readAll(ctx)
-	if err != nil || !measured {
+	if err != nil {
 		return err
 	}
-	r.pairs, r.cache = r.pairs+1, addCache(r.cache, cache)
-	at, drain := time.Since(r.start), time.Duration(0)
+	if measured {
+		r.cache = addCache(r.cache, cache)
+		r.recordPair(cold, warm)
+	}
+	return nil
+}
+
+// addWaits adds the I/O semaphore waits of one batch to r.waits. The other fields keep the batch's values.
+func (r *checksumReader) addWaits(batch natsfs.SemaphoreStats) {
+	total := batch
+	total.Waits += r.waits.Waits
+	total.Wait += r.waits.Wait
+	total.MaxWait = max(total.MaxWait, r.waits.MaxWait)
+	r.waits = total
+}
+
+// recordPair records the latencies of a cold and a warm batch, which are indexed by store.
+func (r *checksumReader) recordPair(cold, warm []time.Duration) {
+	r.pairs++
+	at := time.Since(r.start)
+	var batchTime time.Duration // the reads start together, so the slowest ends the batch
 	for i := range cold {
-		drain = max(drain, cold[i])
+		batchTime = max(batchTime, cold[i])
 		r.cold.Shard(0).Record(at, cold[i])
 		r.warm.Shard(0).Record(at, warm[i])
 		r.disk.Shard(0).Record(at, max(0, cold[i]-warm[i]))
 	}
-	r.totalDrain += drain
-	return nil
+	r.totalBatchTime += batchTime
 }
 
 // readAll starts all reads at once and returns their latencies from that moment. It returns
 // ErrAborted after the grace period.
 func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 	latencies := make([]atomic.Int64, len(r.stores))
-	begin, failed, done := make(chan struct{}), make(chan error, len(r.stores)), make(chan struct{}, len(r.stores))
+	startGate := make(chan struct{})
+	failed := make(chan error, len(r.stores))
+	done := make(chan struct{}, len(r.stores))
 	var start time.Time
 	for i, store := range r.stores {
 		go func() {
-			<-begin
+			<-startGate
 			if _, err := store.LastChecksum(); err != nil {
 				failed <- err
 			}
@@ -193,32 +224,33 @@ func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 		}()
 	}
 	start = time.Now()
-	close(begin)
+	close(startGate)
+
 	timeout := time.NewTimer(grace)
 	defer timeout.Stop()
-	for ended := range r.stores {
+	for finished := range r.stores {
 		select {
 		case <-done:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-timeout.C:
-			r.unfinished, r.abortedAfter = int64(len(r.stores)-ended), time.Since(start)
+			r.unfinished = int64(len(r.stores) - finished)
+			r.abortedAfter = time.Since(start)
 			return nil, ErrAborted
 		}
 	}
+	if len(failed) > 0 {
+		return nil, <-failed
+	}
+
 	durations := make([]time.Duration, len(latencies))
 	for i := range latencies {
 		durations[i] = time.Duration(latencies[i].Load())
 	}
-	select {
-	case err := <-failed:
-		return nil, err
-	default:
-		return durations, nil
-	}
+	return durations, nil
 }
 
-// round returns the read latencies, and the time of a batch if a pair of reads completed.
+// round returns the read latencies, and the mean time of a cold batch if any pair was measured.
 func (r *checksumReader) round(stats measure.SystemStats) measure.Round {
 	stats.Cache = r.cache
 	round := measure.NewRound(r.start, time.Since(r.start), stats)
@@ -231,7 +263,8 @@ func (r *checksumReader) round(stats measure.SystemStats) measure.Round {
 	add(metrics.LastChecksumDisk, r.disk)
 	add(metrics.LastChecksumWarm, r.warm)
 	if r.pairs > 0 {
-		round.Add(measure.Value(metrics.LastChecksumBatch, r.totalDrain.Seconds()/float64(r.pairs)))
+		meanBatchSeconds := r.totalBatchTime.Seconds() / float64(r.pairs)
+		round.Add(measure.Value(metrics.LastChecksumBatch, meanBatchSeconds))
 	}
 	return round
 }

@@ -16,7 +16,8 @@ import (
 // stall in full, and shorter than the 10 s after which a Raft leader loses its quorum.
 const grace = 6 * time.Second
 
-// runLoads runs n loads at once, so that a stall of one does not stop the others.
+// runLoads calls run(0) to run(n-1) concurrently, so that a stalled load does not stop the others. It returns
+// all outcomes, and the first error.
 func runLoads(n int, run func(i int) (load.Outcome, error)) ([]load.Outcome, error) {
 	outcomes := make([]load.Outcome, n)
 	var group errgroup.Group
@@ -26,10 +27,11 @@ func runLoads(n int, run func(i int) (load.Outcome, error)) ([]load.Outcome, err
 			return err
 		})
 	}
-	return outcomes, group.Wait()
+	err := group.Wait()
+	return outcomes, err
 }
 
-// closedLoop returns the load of workers that never pause, for the time of a round.
+// closedLoop returns the configuration of a closed loop that lasts for the round.
 func (env *Env) closedLoop(workers int) load.Config {
 	return load.Config{
 		Workers: workers, Duration: env.Duration, Warmup: env.Warmup, Grace: grace,
@@ -37,30 +39,39 @@ func (env *Env) closedLoop(workers int) load.Config {
 	}
 }
 
-// timeCalls runs a closed loop of an operation that returns its own latency, which excludes its preparation.
-// The outcome's Response has those latencies, and the operations that failed or did not finish.
+// timeCalls runs a closed loop of an operation that times itself, so that the latency excludes preparation
+// such as generating the payload. The outcome's Response holds the latencies that op returned, and the counts
+// of the operations that failed or did not finish.
 func (env *Env) timeCalls(
 	ctx context.Context, workers int, op func(worker int) (time.Duration, error),
 ) (load.Outcome, error) {
-	calls := measure.NewRecorder(workers, env.Duration)
-	latencies := make([]time.Duration, workers)
+	recorder := measure.NewRecorder(workers, env.Duration)
+	lastLatency := make([]time.Duration, workers) // by worker
 	config := env.closedLoop(workers)
+	config.Observe = func(worker int, _, end time.Duration) {
+		recorder.Shard(worker).Record(end, lastLatency[worker])
+	}
+
+	// Count the operations here, because load.Run would show latencies that include the preparation.
 	counter := config.Counter
-	config.Counter = activity.Counter{} // it would include the preparation
-	defer counter.Start()()
-	config.Observe = func(worker int, _, end time.Duration) { calls.Shard(worker).Record(end, latencies[worker]) }
+	config.Counter = activity.Counter{}
+	stopCounter := counter.Start()
+	defer stopCounter()
+
 	out, err := load.Run(ctx, config, func(worker int, _ int64) (err error) {
-		latencies[worker], err = op(worker)
+		lastLatency[worker], err = op(worker)
 		if err == nil {
-			counter.Add(worker, latencies[worker])
+			counter.Add(worker, lastLatency[worker])
 		}
 		return err
 	})
-	out.Response = withLost(calls.Distribution(), out)
+	out.Response = withLost(recorder.Distribution(), out)
 	return out, err
 }
 
-// withLost adds the failed and unfinished operations of a load to d, which times a part of each operation.
+// withLost adds the failed, missed and unfinished operations of a load to d, and returns d. d holds the
+// latencies of one part of each operation, such as its fsync. If an operation hung, d takes the load's stalls,
+// because only those include the hang.
 func withLost(d *measure.Distribution, out load.Outcome) *measure.Distribution {
 	d.AddLost(out.Response)
 	if out.Unfinished > 0 {
@@ -71,32 +82,36 @@ func withLost(d *measure.Distribution, out load.Outcome) *measure.Distribution {
 
 // mergeOutcomes combines the outcomes of concurrent loads.
 func mergeOutcomes(outcomes []load.Outcome) load.Outcome {
-	all := load.Outcome{Response: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
+	total := load.Outcome{Response: &measure.Distribution{}, SchedDelay: &measure.Distribution{}}
 	for _, o := range outcomes {
-		all.Done, all.Failed = all.Done+o.Done, all.Failed+o.Failed
-		all.Missed, all.Unfinished = all.Missed+o.Missed, all.Unfinished+o.Unfinished
-		all.Elapsed = max(all.Elapsed, o.Elapsed)
-		if all.FirstError == nil {
-			all.FirstError = o.FirstError
+		total.Done += o.Done
+		total.Failed += o.Failed
+		total.Missed += o.Missed
+		total.Unfinished += o.Unfinished
+		total.Elapsed = max(total.Elapsed, o.Elapsed)
+		if total.FirstError == nil {
+			total.FirstError = o.FirstError
 		}
-		all.Response.Merge(o.Response)
-		all.SchedDelay.Merge(o.SchedDelay)
+		total.Response.Merge(o.Response)
+		total.SchedDelay.Merge(o.SchedDelay)
 	}
-	return all
+	return total
 }
 
 // outcomeError returns the first error of an operation, or ErrAborted if some are still in flight.
 func outcomeError(o load.Outcome) error {
 	switch {
 	case o.FirstError != nil:
-		return fmt.Errorf("%d operations failed; first error: %w", max(1, o.Failed), o.FirstError)
+		failed := max(1, o.Failed) // Failed excludes the warm-up, but FirstError does not
+		return fmt.Errorf("%d operations failed; first error: %w", failed, o.FirstError)
 	case o.Unfinished > 0:
 		return ErrAborted
 	}
 	return nil
 }
 
-// singleOp returns a distribution of one latency, censored unless done.
+// singleOp returns the distribution of one operation that ran for elapsed. Unless done is set, the operation
+// counts as unfinished, and its latency is a lower bound.
 func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
 	r := measure.NewRecorder(1, elapsed+time.Second)
 	if done {

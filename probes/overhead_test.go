@@ -53,7 +53,7 @@ func BenchmarkHarnessCost(b *testing.B) {
 }
 
 // harnessStream opens one stream on tmpfs.
-func harnessStream(b *testing.B) *streams {
+func harnessStream(b *testing.B) *storeSet {
 	b.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "storebench-harness-*")
 	if err != nil {
@@ -77,7 +77,7 @@ func harnessStream(b *testing.B) *streams {
 }
 
 // timeBare returns the nanoseconds per message of a plain loop.
-func timeBare(s *streams) (float64, error) {
+func timeBare(s *storeSet) (float64, error) {
 	begin := time.Now()
 	for range harnessOps {
 		if _, err := s.stores[0].StoreMsg(s.subjects[0], nil, harnessPayload); err != nil {
@@ -88,7 +88,7 @@ func timeBare(s *streams) (float64, error) {
 }
 
 // timeHarness returns the nanoseconds per message of a closed loop.
-func timeHarness(s *streams, duration time.Duration) (float64, error) {
+func timeHarness(s *storeSet, duration time.Duration) (float64, error) {
 	out, err := load.Run(context.Background(), (&Env{Duration: duration}).closedLoop(1), func(int, int64) error {
 		_, err := s.stores[0].StoreMsg(s.subjects[0], nil, harnessPayload)
 		return err

@@ -12,9 +12,9 @@ import (
 	"storebench/results/measure"
 )
 
-// dropPageCache syncs the files under dir, evicts them from the page cache, and returns what
-// remains cached. Dentries and inodes are not evicted. If the system cannot evict pages or check
-// the result, that is noted in the returned value. An error comes from the volume.
+// dropPageCache syncs the files under dir, evicts them from the page cache, and returns what remains cached.
+// Dentries and inodes are not evicted. If the system cannot evict pages or check the result, the returned
+// Cache has Unknown set. An error therefore always comes from the volume.
 func dropPageCache(dir string) (*measure.Cache, error) {
 	if err := Syncfs(dir); err != nil {
 		return nil, err
@@ -41,12 +41,13 @@ func evictFiles(dir string, match func(path string, size int64) bool) (*measure.
 		if err != nil || !match(path, info.Size()) {
 			return err
 		}
-		one, err := evictFile(path)
-		cache = addCache(cache, one)
+		fileCache, err := evictFile(path)
+		cache = addCache(cache, fileCache)
 		return err
 	})
 	if errors.Is(err, volume.ErrNotSupported) {
-		cache.Unknown, err = evictionUnsupported, nil
+		cache.Unknown = evictionUnsupported
+		return cache, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("drop the page cache: %w", err)
@@ -54,8 +55,8 @@ func evictFiles(dir string, match func(path string, size int64) bool) (*measure.
 	return cache, nil
 }
 
-// evictFile evicts one file from the page cache and returns what remains cached. A file of one page does not count:
-// btrfs keeps such a file with the metadata, which is never evicted.
+// evictFile evicts one file from the page cache and returns what remains cached, which is never nil. A file
+// of one page does not count: btrfs keeps such a file with the metadata, which is never evicted.
 func evictFile(path string) (*measure.Cache, error) {
 	cache := &measure.Cache{}
 	f, err := os.Open(path)
@@ -66,8 +67,10 @@ func evictFile(path string) (*measure.Cache, error) {
 	if err := volume.EvictCache(f); err != nil {
 		return cache, err
 	}
-	if cache.Resident, cache.Pages, err = volume.Resident(f); cache.Pages == 1 {
-		cache.Resident, cache.Pages = 0, 0
+	resident, pages, err := volume.Resident(f)
+	if pages != 1 {
+		cache.Resident = resident
+		cache.Pages = pages
 	}
 	return cache, err
 }
@@ -77,5 +80,9 @@ func addCache(sum, add *measure.Cache) *measure.Cache {
 	if sum == nil {
 		return add
 	}
-	return &measure.Cache{Resident: sum.Resident + add.Resident, Pages: sum.Pages + add.Pages, Unknown: cmp.Or(sum.Unknown, add.Unknown)}
+	return &measure.Cache{
+		Resident: sum.Resident + add.Resident,
+		Pages:    sum.Pages + add.Pages,
+		Unknown:  cmp.Or(sum.Unknown, add.Unknown),
+	}
 }

@@ -13,7 +13,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Probe is one kind of load: a struct whose exported fields say what it runs.
+// Probe is one kind of load: a struct whose exported fields configure it.
 type Probe interface {
 	Info() Info
 	// Run runs the probe once under env.Dir, and returns a round for each phase that it measured. It
@@ -32,14 +32,14 @@ func init() {
 	}
 }
 
-// Info is what a probe measures and needs, given its fields.
+// Info describes what a probe measures and which resources it needs, given its configuration.
 type Info struct {
 	Metrics   []metrics.Metric
 	Footprint Footprint // on the volume
 	// Memory is the most memory that a round needs, in bytes, beyond that of an idle worker.
 	Memory int64
-	// ServerMemory is set if a round runs a real cluster of three servers. It is their peak memory
-	// together, in bytes.
+	// ServerMemory is the combined peak memory, in bytes, of the three servers of a real cluster. It is 0 if
+	// the round runs no cluster.
 	ServerMemory int64
 	// PeerFootprint is the footprint of each server that does not store on the volume.
 	PeerFootprint Footprint
@@ -50,9 +50,10 @@ type Info struct {
 	// duration, for setup and timeouts.
 	Overhead time.Duration
 	// NeedsCanary makes the canary write during the round if there are no device statistics. A
-	// probe sets it if its own thresholds may miss a stall, it has too little I/O in flight to
-	// delay the canary for long, and it calls CanaryHandle.NoteProgress for any fsync that a threshold
-	// applies to.
+	// probe sets it if all of these hold:
+	//   - The probe's own thresholds may miss a stall.
+	//   - The probe has too little I/O in flight to delay the canary for long.
+	//   - The probe calls CanaryHandle.NoteProgress for any fsync that a threshold applies to.
 	NeedsCanary bool
 	// MeasuresDemand is set if the round counts the device's requests. The canary then adds at most
 	// one write per second.
@@ -63,10 +64,10 @@ type Info struct {
 	// RateLimited is set if the load is light enough to run on a volume with live data.
 	RateLimited bool
 
-	// Load is the workload that a cluster runs, which may be less than was asked for; see Cluster.Fit.
+	// Load is the workload that a cluster runs, which may be less than the requested one; see Cluster.Fit.
 	Load *workload.Workload
-	// Fraction is the share of the workload that a Emulation runs, and LimitedBy the resource that is too
-	// small for more. Both are zero if all of it runs.
+	// Fraction is the share of the workload that an Emulation runs, and LimitedBy is the resource that
+	// prevents a larger share. Both are zero if the whole workload runs.
 	Fraction  float64
 	LimitedBy measure.Resource
 }
@@ -74,16 +75,20 @@ type Info struct {
 // RunsCluster reports whether a round runs a real cluster.
 func (i Info) RunsCluster() bool { return i.ServerMemory > 0 }
 
-// TotalMemory returns the bytes for a round with its servers, a number of which store in memory.
+// TotalMemory returns the bytes of memory for a round and its servers. serversInMemory is the number of servers
+// whose stores are on tmpfs.
 func (i Info) TotalMemory(serversInMemory int) int64 {
 	return i.Memory + i.ServerMemory + int64(serversInMemory)*i.PeerFootprint.Bytes
 }
 
-// Footprint is an upper bound on the space that a round uses. A run is refused if it is not free.
+// Footprint is an upper bound on the space that a round uses. A run is refused without that much free space.
 type Footprint struct {
 	Bytes int64
 	Files int64 // inodes: files and directories
 }
+
+// fileBlockBytes is the allocation unit that footprints assume, and so the space of a small file.
+const fileBlockBytes = 4096
 
 // Plus returns the space for both footprints.
 func (f Footprint) Plus(other Footprint) Footprint {

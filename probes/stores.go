@@ -13,29 +13,35 @@ import (
 	"storebench/results/measure"
 )
 
-// Stores are the streams of a probe that times one operation. Each has its own caller.
+// Stores configures the streams of a probe that times one operation. Each stream has its own goroutine.
 type Stores struct {
 	Server      workload.Server
-	Streams     int
+	Streams     int        // number of streams
 	Size        units.Size // of a message
 	Compression string
 }
 
-// maxStoreBytes is the max_bytes of each of Stores.
+// maxStoreBytes is the max_bytes of each stream of Stores.
 const maxStoreBytes = 8 << 20
 
-// footprint returns the space for each stream's limit, a quarter more for the block being discarded,
-// and one block being written or compressed.
+// footprint returns the most space that the streams can take.
 func (p Stores) footprint() Footprint {
-	perStream := maxStoreBytes + maxStoreBytes/4 + 8<<20 + int64(p.Size)
-	return Footprint{Bytes: int64(p.Streams) * perStream, Files: int64(p.Streams)*64 + 64}
+	const (
+		discardedBlock = maxStoreBytes / 4 // the oldest block, while its messages are being discarded
+		openBlock      = 8 << 20           // the block being written or compressed
+		filesPerStream = 64
+		serverFiles    = 64
+	)
+	streams := int64(p.Streams)
+	bytesPerStream := maxStoreBytes + discardedBlock + openBlock + int64(p.Size)
+	return Footprint{Bytes: streams * bytesPerStream, Files: streams*filesPerStream + serverFiles}
 }
 
-// streams is an embedded server with its stores.
-type streams struct {
+// storeSet is a running embedded server with its open stores.
+type storeSet struct {
 	server          *natsfs.Server
 	stores          []*natsfs.Store
-	subjects        []string
+	subjects        []string // the subject to publish to, by store
 	payloads        *payloadPool
 	dir             string
 	startupWarnings int // number of lines logged before the streams existed
@@ -44,33 +50,38 @@ type streams struct {
 // open starts a server in the round's directory, and calls makeStore for each stream.
 func (p Stores) open(
 	ctx context.Context, env *Env, key natsfs.Key, makeStore func(server *natsfs.Server, i int) (*natsfs.Store, error),
-) (*streams, error) {
+) (*storeSet, error) {
 	server, err := startServer(ctx, p.Server, env.Dir, key)
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	s := &streams{server: server, payloads: newPayloadPool(p.Size), dir: env.Dir}
+	s := &storeSet{server: server, payloads: newPayloadPool(p.Size), dir: env.Dir}
 	for i := range p.Streams {
 		store, err := makeStore(server, i)
 		if err != nil {
 			return nil, joinErrors(withVolumeError(ctx, env.Dir, err), s.close(ctx))
 		}
-		s.stores, s.subjects = append(s.stores, store), append(s.subjects, streamSubject(i))
+		s.stores = append(s.stores, store)
+		s.subjects = append(s.subjects, streamSubject(i))
 	}
 	s.startupWarnings = len(server.Warnings())
 	return s, nil
 }
 
-const streamPrefix, subjectPrefix = "STOREBENCH", "storebench"
+// The prefixes of the names and the subjects of the probes' streams.
+const (
+	streamPrefix  = "STOREBENCH"
+	subjectPrefix = "storebench"
+)
 
 func streamName(i int) string    { return fmt.Sprintf("%s-%d", streamPrefix, i) }
 func streamSubject(i int) string { return fmt.Sprintf("%s.%d", subjectPrefix, i) }
 
-// warnings returns the server's warnings, other than those from startup, which concern the configuration.
-func (s *streams) warnings() []string { return serverWarnings(s.server, s.startupWarnings, s.dir) }
+// warnings returns the server's warnings. It omits those of the startup, which concern the configuration.
+func (s *storeSet) warnings() []string { return serverWarnings(s.server, s.startupWarnings, s.dir) }
 
 // close closes the standalone stores and the server. It returns ErrAborted after closeTimeout.
-func (s *streams) close(ctx context.Context) error {
+func (s *storeSet) close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	closed := make(chan error, 1)
@@ -87,7 +98,7 @@ func (s *streams) close(ctx context.Context) error {
 }
 
 // closeStores closes the stores that the server does not own.
-func (s *streams) closeStores() (err error) {
+func (s *storeSet) closeStores() (err error) {
 	for _, store := range s.stores {
 		if store.Standalone() {
 			err = errors.Join(err, store.Close())
@@ -96,16 +107,16 @@ func (s *streams) closeStores() (err error) {
 	return err
 }
 
-// waitsAfter returns a function that reports the I/O semaphore waits since the end of a
+// semaphoreWaitsAfter returns a function that reports the I/O semaphore waits since the end of a
 // warm-up that begins now.
-func (s *streams) waitsAfter(warmup time.Duration) func() *measure.SemaphoreWaits {
-	var before atomic.Pointer[natsfs.SemaphoreStats]
-	mark := func() {
-		w := s.server.SemaphoreStats()
-		before.Store(&w)
+func (s *storeSet) semaphoreWaitsAfter(warmup time.Duration) func() *measure.SemaphoreWaits {
+	var baseline atomic.Pointer[natsfs.SemaphoreStats]
+	resetBaseline := func() { baseline.Store(new(s.server.SemaphoreStats())) }
+	resetBaseline() // in case the round ends during the warm-up
+	if warmup > 0 {
+		time.AfterFunc(warmup, resetBaseline)
 	}
-	if mark(); warmup > 0 {
-		time.AfterFunc(warmup, mark)
+	return func() *measure.SemaphoreWaits {
+		return toSemaphoreWaits(s.server.SemaphoreStats().Sub(*baseline.Load()))
 	}
-	return func() *measure.SemaphoreWaits { return toSemaphoreWaits(s.server.SemaphoreStats().Sub(*before.Load())) }
 }

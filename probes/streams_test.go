@@ -37,7 +37,7 @@ func TestServerWarnings(t *testing.T) {
 
 // breakStore replaces a stream's state file with a directory, so that a sync fails and logs a
 // warning.
-func breakStore(t *testing.T, s *streams) {
+func breakStore(t *testing.T, s *storeSet) {
 	t.Helper()
 	if err := os.Mkdir(filepath.Join(s.stores[0].Dir(), "msgs", "index.db"), 0o700); err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestStormErrors(t *testing.T) {
 }
 
 // openStreams opens one stream in a temporary directory.
-func openStreams(t *testing.T) *streams {
+func openStreams(t *testing.T) *storeSet {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "storebench-streams-")
 	if err != nil {

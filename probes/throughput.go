@@ -19,25 +19,31 @@ import (
 	"storebench/results/measure"
 )
 
-// Throughput writes files of the size of a block, and syncs each, to measure the disk rather than the page
-// cache. It then reads them back from the oldest, which a cache below the file system is least likely to hold.
+// Throughput writes files of the size of a message block and syncs each, to measure the disk rather than the
+// page cache. It then reads the files back, oldest first, because a cache below the file system is least likely
+// to hold those.
 type Throughput struct {
-	// Overwrite reuses the blocks of a few files, instead of truncating them and getting new ones.
+	// Overwrite reuses the blocks of a few files, instead of truncating the files and allocating new blocks.
 	Overwrite bool
 	// ExtraFiles are kept in addition to minThroughputFiles; see Grow.
 	ExtraFiles int
 }
 
 const (
-	// sequentialSyncBytes is the size of a file of Throughput, and sequentialChunk that of a write or a read.
-	sequentialSyncBytes, sequentialChunk = 4 << 20, 1 << 20
-	chunksPerFile                        = sequentialSyncBytes / sequentialChunk
-	// Throughput keeps 32 MiB to 512 MiB. The latter lasts for the reads of a default round at 2 GB/s.
-	minThroughputFiles, maxThroughputFiles = 8, 128
-	throughputReaders                      = 4
+	// sequentialSyncBytes is the size of a file of Throughput.
+	sequentialSyncBytes = 4 << 20
+	// sequentialChunk is the size of one write or read.
+	sequentialChunk = 1 << 20
+	chunksPerFile   = sequentialSyncBytes / sequentialChunk
+
+	// Throughput keeps 32 MiB to 512 MiB of files. 512 MiB last for the reads of a default round at 2 GB/s.
+	minThroughputFiles = 8
+	maxThroughputFiles = 128
+
+	throughputReaders = 4
 )
 
-// files returns the number of files from which a new one replaces the oldest.
+// files returns the number of files to keep. Once that many exist, each new file replaces the oldest.
 func (p *Throughput) files() int {
 	if p.Overwrite {
 		return throughputReaders
@@ -53,8 +59,10 @@ func (p *Throughput) Info() Info {
 			metrics.WriteThroughput, metrics.ReadThroughput, metrics.ThroughputShare, metrics.SequentialFsync,
 			metrics.TotalThroughputShare, metrics.WarmupWait,
 		},
-		Footprint: Footprint{Bytes: files * sequentialSyncBytes, Files: files},
-		Overhead:  3 * grace, SmallSyncs: true, NeedsCanary: true,
+		Footprint:   Footprint{Bytes: files * sequentialSyncBytes, Files: files},
+		Overhead:    3 * grace,
+		SmallSyncs:  true,
+		NeedsCanary: true,
 	}
 }
 
@@ -70,7 +78,8 @@ func (p *Throughput) Fit(limits Limits) string {
 
 // Grow implements Grower. With more files, the reads get older data.
 func (p *Throughput) Grow(bytes int64) {
-	p.ExtraFiles = int(min(bytes/sequentialSyncBytes, maxThroughputFiles-minThroughputFiles))
+	const maxExtraFiles = maxThroughputFiles - minThroughputFiles
+	p.ExtraFiles = int(min(bytes/sequentialSyncBytes, maxExtraFiles))
 }
 
 // Run implements Probe.
@@ -96,29 +105,37 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 // chunkSource generates random chunks while its writer waits for the volume, so that generating them does not
 // lower the throughput.
 type chunkSource struct {
-	fresh, used chan []byte
-	closed      chan struct{}
+	fresh  chan []byte // chunks with new data
+	used   chan []byte // chunks to refill
+	closed chan struct{}
 }
 
 // newChunkSource returns a source with the chunks of two files ready. The caller must close it.
 func newChunkSource() *chunkSource {
 	const chunks = 2 * chunksPerFile
-	s := &chunkSource{fresh: make(chan []byte, chunks), used: make(chan []byte, chunks), closed: make(chan struct{})}
+	s := &chunkSource{
+		fresh:  make(chan []byte, chunks),
+		used:   make(chan []byte, chunks),
+		closed: make(chan struct{}),
+	}
 	for range chunks {
 		s.fresh <- randdata.New(sequentialChunk)
 	}
-	go func() {
-		for {
-			select {
-			case chunk := <-s.used:
-				randdata.Fill(chunk)
-				s.fresh <- chunk
-			case <-s.closed:
-				return
-			}
-		}
-	}()
+	go s.refill()
 	return s
+}
+
+// refill fills used chunks with new data until the source is closed.
+func (s *chunkSource) refill() {
+	for {
+		select {
+		case chunk := <-s.used:
+			randdata.Fill(chunk)
+			s.fresh <- chunk
+		case <-s.closed:
+			return
+		}
+	}
 }
 
 // writeTo writes one new chunk to file.
@@ -135,12 +152,12 @@ func (s *chunkSource) writeTo(file *os.File) error {
 
 func (s *chunkSource) close() { close(s.closed) }
 
-// fileRing is the files of one round of Throughput.
+// fileRing holds the files of one round of Throughput. A new file replaces the oldest.
 type fileRing struct {
 	*Throughput
 	env     *Env
 	chunks  *chunkSource
-	written int // files, including those that have been replaced
+	written int // number of files written, including those that have been replaced
 }
 
 // path returns the path of file n, counted from 0 in the order of writing.
@@ -150,7 +167,8 @@ func (r *fileRing) path(n int) string {
 
 // oldestFirst returns the paths of the files in the order in which they were last written.
 func (r *fileRing) oldestFirst() (paths []string) {
-	for n := max(0, r.written-r.files()); n < r.written; n++ {
+	oldest := max(0, r.written-r.files())
+	for n := oldest; n < r.written; n++ {
 		paths = append(paths, r.path(n))
 	}
 	return paths
@@ -182,7 +200,7 @@ func (r *fileRing) writeNext() (_ time.Duration, err error) {
 	return latency, err
 }
 
-// measureWrites writes files for one round.
+// measureWrites writes files for one round, and returns the throughput and the latency of the syncs.
 func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
 	var syncLatency time.Duration
 	syncs := measure.NewRecorder(1, r.env.Duration)
@@ -207,24 +225,26 @@ func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
 
 // writeProgress counts the synced bytes of a round. Its times are relative to the end of the warm-up.
 type writeProgress struct {
-	midpoint  time.Duration
-	synced    int64
+	midpoint  time.Duration // half of the round's duration
+	synced    int64         // bytes so far
 	midTime   time.Duration // end of the last sync before midpoint, or else the start of the first file
-	midSynced int64         // synced at midTime
+	midSynced int64         // bytes synced at midTime
 }
 
-// addFile records a file that was written and synced. The first may have begun during the warm-up.
+// addFile records a file that was written and synced. The first file may have begun during the warm-up.
 func (w *writeProgress) addFile(begin, end time.Duration) {
 	if w.synced == 0 {
 		w.midTime = begin
 	}
 	w.synced += sequentialSyncBytes
 	if end <= w.midpoint {
-		w.midTime, w.midSynced = end, w.synced
+		w.midTime = end
+		w.midSynced = w.synced
 	}
 }
 
-// sustainedRate returns the bytes/s synced in the second half of the round.
+// sustainedRate returns the bytes/s synced in the second half of the round. The first half may only have filled
+// a cache.
 func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
 	if elapsed <= w.midTime { // the round ended early
 		return float64(w.synced) / elapsed.Seconds()
@@ -232,39 +252,49 @@ func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
 	return float64(w.synced-w.midSynced) / (elapsed - w.midTime).Seconds()
 }
 
-// readThroughput returns the bytes/s at which a few readers get files from the volume, as streams load their
-// blocks. They take the files in order, for a quarter of the round's duration. After a timeout, the rate is that
-// of what they had read.
+// readThroughput returns the bytes/s at which a few readers load files from the volume, as streams load their
+// blocks. The readers take the files in order, for a quarter of the round's duration. After a timeout, the rate
+// covers what was read until then.
 //
 // A throttle may let a short burst pass, so the readers start over if the files run out early. A cache may serve
-// those passes, so they can only lower the result.
+// those later passes, so they are only allowed to lower the result.
 func readThroughput(
 	ctx context.Context, env *Env, paths []string, open func(string) (*os.File, error),
 ) (rate float64, err error) {
 	if len(paths) == 0 {
 		return 0, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, env.Duration/4+2*grace, ErrAborted)
+	readTime := env.Duration / 4
+	ctx, cancel := context.WithTimeoutCause(ctx, readTime+2*grace, ErrAborted)
 	defer cancel()
-	readers := &fileReaders{open: open, canary: env.Canary, buffers: randdata.New(throughputReaders * sequentialChunk)}
-	readers.counter = env.Meter.Counter(activity.BytesRead, sequentialChunk)
-	defer readers.counter.Start()()
-	var elapsed time.Duration
-	var firstRate float64
-	for pass := 0; err == nil && (pass == 0 || elapsed < env.Duration/4); pass++ {
+	readers := &fileReaders{
+		open:    open,
+		canary:  env.Canary,
+		buffers: randdata.New(throughputReaders * sequentialChunk),
+		counter: env.Meter.Counter(activity.BytesRead, sequentialChunk),
+	}
+	stopCounter := readers.counter.Start()
+	defer stopCounter()
+
+	var elapsed time.Duration // without the evictions
+	var firstPassRate float64
+	for pass := 0; ; pass++ {
 		if _, err := evictDir(env.Dir); err != nil {
 			return rate, err
 		}
 		began := time.Now()
-		err = readers.readUntil(ctx, paths, began.Add(env.Duration/4-elapsed))
+		err := readers.readUntil(ctx, paths, began.Add(readTime-elapsed))
 		elapsed += time.Since(began)
+
 		meanRate := float64(readers.bytes.Load()) / elapsed.Seconds()
 		if pass == 0 {
-			firstRate = meanRate
+			firstPassRate = meanRate
 		}
-		rate = min(firstRate, meanRate)
+		rate = min(firstPassRate, meanRate)
+		if err != nil || elapsed >= readTime {
+			return rate, err
+		}
 	}
-	return rate, err
 }
 
 // fileReaders are the concurrent readers of Throughput.
@@ -276,8 +306,8 @@ type fileReaders struct {
 	bytes   atomic.Int64 // read so far
 }
 
-// readUntil reads files in order, each at most once. Each reader completes at least one, and starts no other
-// after the deadline. A partial read would not count the kernel's readahead.
+// readUntil reads files in order, each at most once. After the deadline, a reader finishes its file and stops.
+// Files are always read in full, because the bytes that the kernel had read ahead would otherwise go uncounted.
 func (r *fileReaders) readUntil(ctx context.Context, paths []string, deadline time.Time) error {
 	queue := make(chan string, len(paths))
 	for _, path := range paths {
@@ -296,6 +326,7 @@ func (r *fileReaders) readUntil(ctx context.Context, paths []string, deadline ti
 	})
 }
 
+// readFile reads a whole file into buffer, one chunk at a time.
 func (r *fileReaders) readFile(path string, buffer []byte) error {
 	file, err := r.open(path)
 	if err != nil {

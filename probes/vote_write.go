@@ -41,8 +41,10 @@ func (p *VoteWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, err
 	}
-	vote := natsfs.TermVote(2, votedPeer)
-	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
+	const term = 2
+	vote := natsfs.TermVote(term, votedPeer)
+	sampler := env.StartSampler()
+	start := time.Now().Add(env.Warmup)
 	out, runErr := load.Run(ctx, env.closedLoop(p.Concurrency), func(group int, _ int64) error {
 		return sem.WriteTermVote(dirs[group], vote)
 	})

@@ -29,9 +29,9 @@ const (
 	directOffsets  = directFileSize / (2 * directBlock)
 )
 
-// generatorBusy is the CPU utilization from which the result is only a lower bound. Each write in
+// iopsSaturatedCPUs is the CPU utilization at or above which the IOPS are only a lower bound. Each write in
 // flight needs a thread, so on a fast device the CPUs cannot keep the queue full.
-const generatorBusy = 0.5
+const iopsSaturatedCPUs = 0.5
 
 // Info implements Probe.
 func (*WriteIOPS) Info() Info {
@@ -40,7 +40,8 @@ func (*WriteIOPS) Info() Info {
 		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
 		Overhead:   2*grace + prefillTime(directFileSize),
 		SmallSyncs: true,
-		// A stall barely lowers the median round. Completed writes keep the canary out of the queue.
+		// A stall barely lowers the IOPS of the median round, so the canary has to detect it. While
+		// writes complete, NoteProgress keeps the canary out of the queue.
 		NeedsCanary: true,
 		ParallelIO:  queueDepth,
 	}
@@ -50,47 +51,72 @@ func (*WriteIOPS) Info() Info {
 func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
 	data := randdata.New(directFileSize)
-	name := filepath.Join(env.Dir, "blocks")
-	// Overwrites allocate nothing, so the file system's journal stays out of the measurement.
-	if err := os.WriteFile(name, data, 0o600); err != nil {
-		return nil, err
-	}
-	file, err := volume.OpenDirect(name)
-	direct := !errors.Is(err, errors.ErrUnsupported)
-	if !direct {
-		file, err = os.OpenFile(name, os.O_WRONLY, 0)
-	}
+	file, direct, err := createDirectFile(filepath.Join(env.Dir, "blocks"), data)
 	if err != nil {
 		return nil, err
 	}
-	if err := volume.SyncData(file); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	sampler, start := env.StartSampler(), time.Now().Add(env.Warmup)
+
+	sampler := env.StartSampler()
+	start := time.Now().Add(env.Warmup)
 	out, runErr := load.Run(ctx, env.closedLoop(queueDepth), func(worker int, n int64) error {
 		defer env.Canary.NoteProgress()
-		const stride = 37 // coprime with directOffsets
-		offset := (int64(worker)*directOffsets/queueDepth + n*stride) % directOffsets * 2 * directBlock
 		block := data[worker*directBlock:][:directBlock]
 		randdata.Fill(block)
-		if _, err := file.WriteAt(block, offset); err != nil || direct {
+		if _, err := file.WriteAt(block, directOffset(worker, n)); err != nil {
 			return err
+		}
+		if direct {
+			return nil
 		}
 		return volume.SyncData(file)
 	})
-	stats, outErr := sampler.Stop(), outcomeError(out)
-	if !errors.Is(outErr, ErrAborted) {
+	stats := sampler.Stop()
+	outErr := outcomeError(out)
+	if !errors.Is(outErr, ErrAborted) { // otherwise writes are still using the file
 		outErr = errors.Join(outErr, file.Close())
 	}
+
 	if out.Response == nil {
 		return nil, joinErrors(runErr, outErr)
 	}
 	iops := measure.Value(metrics.WriteIOPS, out.Response.Rate(out.Elapsed.Seconds()))
-	iops.AtLeast = stats.CPU != nil && stats.CPU.Busy >= generatorBusy
+	iops.AtLeast = stats.CPU != nil && stats.CPU.Busy >= iopsSaturatedCPUs
 	round := measure.NewRound(start, out.Elapsed, stats, iops, measure.Latency(metrics.DirectWrite, out.Response))
 	if !direct {
 		round.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, " +
 			"and the volume may deliver more IOPS"}
 	}
 	return measure.Rounds{round}, joinErrors(runErr, outErr)
+}
+
+// createDirectFile creates and syncs a file with the given data, and opens it for direct I/O. If the file
+// system has no direct I/O, it opens the file for buffered writes, and direct is false.
+//
+// The file is filled in advance because overwrites allocate nothing, which keeps the file system's journal
+// out of the measurement.
+func createDirectFile(name string, data []byte) (file *os.File, direct bool, err error) {
+	if err := os.WriteFile(name, data, 0o600); err != nil {
+		return nil, false, err
+	}
+	file, err = volume.OpenDirect(name)
+	direct = !errors.Is(err, errors.ErrUnsupported)
+	if !direct {
+		file, err = os.OpenFile(name, os.O_WRONLY, 0)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if err := volume.SyncData(file); err != nil {
+		return nil, false, errors.Join(err, file.Close())
+	}
+	return file, direct, nil
+}
+
+// directOffset returns the file offset of operation n. The workers start at evenly spaced positions, and
+// move through the file in strides.
+func directOffset(worker int, n int64) int64 {
+	const stride = 37 // coprime with directOffsets
+	first := int64(worker) * directOffsets / queueDepth
+	position := (first + n*stride) % directOffsets
+	return position * 2 * directBlock
 }
