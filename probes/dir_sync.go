@@ -13,9 +13,9 @@ import (
 	"storebench/results/measure"
 )
 
-// DirSync renames files and syncs their directory, without any NATS code. This is the second half
-// of how nats-server writes a vote, a snapshot or a key (writeAtomically in filestore.go). Compared
-// with Fsync, it shows whether syncing a directory entry is as fast as syncing file data.
+// DirSync renames a file and syncs its directory, without any NATS code. This is the second half of how
+// nats-server writes a vote, a snapshot or a key (writeAtomically in filestore.go). A latency far below that
+// of Fsync suggests that the volume syncs the contents of files, but not their names.
 type DirSync struct{}
 
 // Info implements Probe.
