@@ -20,18 +20,18 @@ import (
 // leader of all streams stores on the volume.
 type Cluster struct {
 	Workload workload.Workload
-	// MaxStored lowers max_bytes, so that all streams together keep this much, and each at least 1 MiB.
+	// MaxStored lowers max_bytes, so that all streams together keep this much. Each keeps at least 1 MiB.
 	MaxStored units.Size
 	// Maintenance forces a WriteFullState and a meta snapshot every second.
 	Maintenance bool
-	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
+	// StartupTimeout limits the formation of the cluster; 0 means defaultStartupTimeout.
 	StartupTimeout time.Duration
 
-	// The following bound the space of the servers, and Fit sets them. Both are 0 for no bound.
+	// Fit sets the following two fields, which limit the space that the servers need. 0 means no limit.
 
-	// Duration is that of a round with its warm-up.
+	// Duration is the length of a round with its warm-up.
 	Duration time.Duration
-	// MaxRatePublishes is the most publishes of each publisher that measures the max rate.
+	// MaxRatePublishes limits the publishes of each publisher that measures the max rate.
 	MaxRatePublishes int64
 }
 
@@ -45,7 +45,7 @@ func (p *Cluster) Info() Info {
 	if w.ConsumerCount() > 0 {
 		measured = append(measured, metrics.DeliveryRate)
 	}
-	if p.Workload.WaitsForFsync() {
+	if w.WaitsForFsync() {
 		measured = append(measured, metrics.PublishRate)
 	}
 	if p.Maintenance {
@@ -56,8 +56,10 @@ func (p *Cluster) Info() Info {
 	return spec.info(Info{
 		Footprint:    footprint,
 		ServerMemory: testcluster.Size * (idleServerMemory + footprint.Bytes), // a server caches its new blocks
-		Metrics:      measured, Load: &spec.Workload, NeedsCanary: !p.Workload.WaitsForFsync(),
-		Overhead: jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
+		Metrics:      measured,
+		Load:         &spec.Workload,
+		NeedsCanary:  !w.WaitsForFsync(),
+		Overhead:     jsload.CreateTimeout(w.ConsumerCount()) + maxRateDuration + grace,
 	})
 }
 
@@ -73,15 +75,27 @@ func (p *Cluster) spec() clusterSpec {
 		}
 		for j := range g.Consumers {
 			// If acks remove messages, consumers need as many replicas as their stream.
-			if c := &g.Consumers[j].Config; c.Replicas > 1 || g.Config.RemovesOnAck() {
-				c.Replicas = 0
+			config := &g.Consumers[j].Config
+			if config.Replicas > 1 || g.Config.RemovesOnAck() {
+				config.Replicas = 0 // inherit the stream's
 			}
 		}
-		twoBatches := 2 * g.Size * units.Size(g.BatchSize())
-		limit := max(p.MaxStored/units.Size(w.StreamCount()), 1<<20, twoBatches)
-		g.Config.MaxBytes = min(limit, cmp.Or(g.Config.MaxBytes, limit))
+		g.Config.MaxBytes = p.maxStreamBytes(*g)
 	}
-	return clusterSpec{w, cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
+	return clusterSpec{Workload: w, startupTimeout: cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
+}
+
+// maxStreamBytes returns the max_bytes of a stream of g: its share of MaxStored, or its own limit if that
+// is lower.
+func (p *Cluster) maxStreamBytes(g workload.StreamGroup) units.Size {
+	const minBytes = 1 << 20
+	share := p.MaxStored / units.Size(p.Workload.StreamCount())
+	twoBatches := 2 * g.Size * units.Size(g.BatchSize())
+	limit := max(share, minBytes, twoBatches)
+	if g.Config.MaxBytes == 0 { // unlimited
+		return limit
+	}
+	return min(limit, g.Config.MaxBytes)
 }
 
 // Run implements Probe.
@@ -96,10 +110,11 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (me
 	warnings := spec.dropUnsupported(env.Raft.Version)
 	configure := func(o *testcluster.Options) {
 		// Every store syncs once within the round, even if its last sync took a while.
-		o.SyncInterval = min(spec.Server.SyncInterval.Period(), max(env.Duration*9/10, time.Second))
+		withinRound := max(env.Duration*9/10, time.Second)
+		o.SyncInterval = min(spec.Server.SyncInterval.Period(), withinRound)
 		o.SlowLogThreshold = embeddedMinLoggedPause
 	}
-	rounds, err := spec.withRaft(ctx, env, target, configure, fn)
+	rounds, err := spec.withRunningCluster(ctx, env, target, configure, fn)
 	if len(rounds) > 0 {
 		last := &rounds[len(rounds)-1]
 		last.Warnings = append(last.Warnings, warnings...)
@@ -118,7 +133,7 @@ func addUnansweredPublish(r *measure.Round) {
 	}
 }
 
-// measure runs the open loop and then, with sync always, the closed loop.
+// measure runs the open loop. If acks wait for an fsync, it then measures the max rate in a closed loop.
 func (p *Cluster) measure(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	rounds, err := p.measureOpenLoop(ctx, rc)
 	if err != nil || !p.Workload.WaitsForFsync() {
@@ -131,51 +146,69 @@ func (p *Cluster) measure(ctx context.Context, rc *raftCluster) (measure.Rounds,
 // measureOpenLoop publishes at the workload's rates while it monitors the server on the volume.
 func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	var (
-		w          = rc.spec.Workload
 		publishers sync.WaitGroup
 		outcomes   []load.Outcome
 		loadErr    error
 	)
 	publishers.Go(func() {
-		outcomes, loadErr = runLoads(len(w.Streams), func(i int) (load.Outcome, error) {
-			g := w.Streams[i]
-			if g.Rate == 0 {
-				return load.Outcome{}, nil
-			}
-			return load.Run(ctx, rc.openLoop(i, rc.env.Warmup, rc.env.Duration), func(_ int, n int64) error {
-				ack, err := rc.publisher.Publish(i, n)
-				if err == nil && g.EraseRate > 0 {
-					go rc.publisher.Erase(i, n, ack) // not part of the ack latency
-				}
-				return err
-			})
+		outcomes, loadErr = runLoads(len(rc.spec.Streams), func(group int) (load.Outcome, error) {
+			return rc.publishAtRate(ctx, group)
 		})
 	})
 	_ = sleep(ctx, rc.env.Warmup) // the load reports cancellation
-	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
+
+	sampler := rc.env.StartSampler(rc.pids()...)
+	start := time.Now()
 	deliveredBefore := rc.consumers.Delivered.Load()
 	monitor := rc.startMonitor(ctx, p.Maintenance)
 	publishers.Wait()
-	delivered := float64(rc.consumers.Delivered.Load()-deliveredBefore) / time.Since(start).Seconds()
+	delivered := rc.consumers.Delivered.Load() - deliveredBefore
+	deliveryRate := float64(delivered) / time.Since(start).Seconds()
 	stats := sampler.Stop()
 	monitorErr := monitor.stop()
 	if loadErr != nil {
 		return nil, loadErr
 	}
 
-	all := mergeOutcomes(outcomes)
-	round := measure.NewRound(start, all.Elapsed, stats, measure.Latency(metrics.ClientDelay, all.SchedDelay),
-		measure.Value(metrics.FailedPublishes, float64(all.Response.Lost())))
-	round.Warnings = rc.publishWarnings(all)
-	for i, out := range outcomes {
-		if out.Response != nil && out.Response.Count()+out.Response.Lost() > 0 { // a quiet group may have had no turn
-			round.Add(measure.Latency(metrics.PublishAck, out.Response).Of(w.Subject(i)))
-		}
+	total := mergeOutcomes(outcomes)
+	round := measure.NewRound(start, total.Elapsed, stats,
+		measure.Latency(metrics.ClientDelay, total.SchedDelay),
+		measure.Value(metrics.FailedPublishes, float64(total.Response.Lost())))
+	round.Warnings = rc.publishWarnings(total)
+	round.Add(ackLatencies(rc.spec.Workload, outcomes)...)
+	if rc.spec.ConsumerCount() > 0 {
+		round.Add(measure.Value(metrics.DeliveryRate, deliveryRate))
 	}
-	if w.ConsumerCount() > 0 {
-		round.Add(measure.Value(metrics.DeliveryRate, delivered))
-	}
-	round.Add(monitor.measurements(all.Elapsed)...)
+	round.Add(monitor.measurements(total.Elapsed)...)
 	round.Add(rc.leaderLosses(ctx, metrics.LeadersLost)...)
 	return measure.Rounds{round}, monitorErr
+}
+
+// publishAtRate publishes to a group at its rate, for the round with its warm-up. For a group without a rate, it
+// returns an empty outcome.
+func (rc *raftCluster) publishAtRate(ctx context.Context, group int) (load.Outcome, error) {
+	g := rc.spec.Streams[group]
+	if g.Rate == 0 {
+		return load.Outcome{}, nil
+	}
+	return load.Run(ctx, rc.openLoop(group, rc.env.Warmup, rc.env.Duration), func(_ int, n int64) error {
+		ack, err := rc.publisher.Publish(group, n)
+		if err == nil && g.EraseRate > 0 {
+			go rc.publisher.Erase(group, n, ack) // not part of the ack latency
+		}
+		return err
+	})
+}
+
+// ackLatencies returns the ack latency of each group of w that published; outcomes is indexed by group. A group
+// with a low rate may have had no publish due in the round.
+func ackLatencies(w workload.Workload, outcomes []load.Outcome) []measure.Measurement {
+	var acks []measure.Measurement
+	for group, out := range outcomes {
+		published := out.Response != nil && out.Response.Count()+out.Response.Lost() > 0
+		if published {
+			acks = append(acks, measure.Latency(metrics.PublishAck, out.Response).Of(w.Subject(group)))
+		}
+	}
+	return acks
 }

@@ -16,12 +16,16 @@ import (
 // each of four stalled streams.
 const maxInFlight = 1024
 
-// openLoop returns the load that publishes to a group at its rate.
+// openLoop returns the configuration of a load that publishes to a group at its rate.
 func (rc *raftCluster) openLoop(group int, warmup, duration time.Duration) load.Config {
+	g := rc.spec.Streams[group]
 	return load.Config{
-		Workers: max(1, maxInFlight/len(rc.spec.Streams)), Pacer: load.Open{Rate: rc.spec.Streams[group].PublishRate()},
-		Warmup: warmup, Duration: duration, Grace: grace,
-		Counter: rc.env.Meter.Counter(activity.Messages, rc.spec.Streams[group].BatchSize()),
+		Workers:  max(1, maxInFlight/len(rc.spec.Streams)),
+		Pacer:    load.Open{Rate: g.PublishRate()},
+		Warmup:   warmup,
+		Duration: duration,
+		Grace:    grace,
+		Counter:  rc.env.Meter.Counter(activity.Messages, g.BatchSize()),
 	}
 }
 
@@ -34,13 +38,15 @@ func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
 	return jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
 }
 
-// consume creates the consumers of the layout and reads from them with c, over at most the given number of
-// connections to the servers in turn. The clients run in this process, so their memory is not counted as a
-// server's. close stops them.
-func (rc *raftCluster) consume(ctx context.Context, c *jsload.Consumers, connections int, servers ...int) error {
+// startConsumers creates the layout's consumers, and starts c reading from them. It opens up to maxConnections,
+// which go to the given servers in turn. The clients run in this process, so their memory is not counted as a
+// server's. raftCluster.close stops them.
+func (rc *raftCluster) startConsumers(
+	ctx context.Context, c *jsload.Consumers, maxConnections int, servers ...int,
+) error {
 	rc.consumers = c
 	count := rc.spec.ConsumerCount()
-	for i := range min(count, connections) {
+	for i := range min(count, maxConnections) {
 		js, err := rc.connect(servers[i%len(servers)])
 		if err != nil {
 			return err
@@ -53,8 +59,7 @@ func (rc *raftCluster) consume(ctx context.Context, c *jsload.Consumers, connect
 	return c.Start(ctx, rc.layout)
 }
 
-// publishWarnings returns what qualifies the result of a load. It resets the count of failed
-// deletes.
+// publishWarnings returns the caveats for the result of a publish load. It resets the count of failed deletes.
 func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
 	if rc.spec.WaitsForFsync() && rc.spec.Replicated() {
 		warnings = append(warnings, "the followers stored in memory; with three such volumes, "+

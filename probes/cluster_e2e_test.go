@@ -47,7 +47,8 @@ func TestClusterWorkloads(t *testing.T) {
 				warnings = append(warnings, r.Warnings...)
 			}
 			measured, declared := slices.Sorted(slices.Values(rounds.Metrics())), p.Info().Metrics
-			if slices.Sort(declared); !slices.Equal(measured, declared) {
+			slices.Sort(declared)
+			if !slices.Equal(measured, declared) {
 				t.Fatalf("measured %v, declared %v; warnings %q", measured, declared, warnings)
 			}
 			if failed := rounds.Readings(metrics.FailedPublishes).Median(); failed > 0 {

@@ -14,21 +14,21 @@ import (
 	"storebench/results/measure"
 )
 
-// awaitFormation waits for the cluster to form. If the volume prevents that, it returns a round
-// with an unfinished measurement, and no error.
+// awaitFormation waits for the cluster to form, stops sampler, and returns a round with the startup time.
+// If the volume prevents the formation, that time is an unfinished measurement, and the error is nil.
 func (rc *raftCluster) awaitFormation(
 	ctx context.Context, start time.Time, sampler *sampling.Sampler,
 ) (measure.Rounds, error) {
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()
-	took, err := rc.cluster.WaitFormed(timeoutCtx)
-	startup := measure.Latency(metrics.ClusterStartup, singleOp(took, err == nil))
-	round := measure.NewRound(start, took, sampler.Stop(), startup)
-	var formErr *testcluster.FormationError
-	switch {
-	case err == nil:
+	elapsed, err := rc.cluster.WaitFormed(timeoutCtx)
+	startup := measure.Latency(metrics.ClusterStartup, singleOp(elapsed, err == nil))
+	round := measure.NewRound(start, elapsed, sampler.Stop(), startup)
+	if err == nil {
 		return measure.Rounds{round}, nil
-	case !errors.As(err, &formErr):
+	}
+	var formErr *testcluster.FormationError
+	if !errors.As(err, &formErr) {
 		return nil, rc.explainExit(ctx, err)
 	}
 	reason := rc.diagnoseFormation(ctx, formErr)
@@ -39,20 +39,20 @@ func (rc *raftCluster) awaitFormation(
 	return measure.Rounds{round}, nil
 }
 
-// diagnoseFormation returns the evidence that the volume kept the cluster from forming, or "" if
-// there is none.
+// diagnoseFormation returns the evidence that the volume kept the cluster from forming, or "" if there is none.
+// It may close the cluster.
 //
-// A control cluster in memory is needed because a slow candidate that keeps requesting votes
-// deposes the other servers each time.
+// A slow target can keep all three servers from forming a cluster, because each of its vote requests deposes
+// the other servers. In that case, a control cluster on tmpfs has to show that the volume is the cause.
 func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *testcluster.FormationError) string {
 	if len(e.Missing) == 1 && e.Missing[0] == target {
 		return "the other servers formed a cluster"
 	}
-	rc.savedPeak = rc.peakMemory()
-	switch {
-	case errors.Is(rc.close(ctx), ErrAborted):
+	rc.savedPeakMemory = rc.peakMemory()
+	if err := rc.close(ctx); errors.Is(err, ErrAborted) {
 		return "a server on the volume is blocked in the kernel"
-	case rc.formsInMemory(ctx):
+	}
+	if rc.formsInMemory(ctx) {
 		return "the same servers form a cluster on tmpfs"
 	}
 	return ""
@@ -63,7 +63,7 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 	control := rc.opts
 	for i := range control.Stores {
 		control.Stores[i] = filepath.Join(rc.env.Raft.Memory, fmt.Sprintf("control-%d", i))
-		if os.Mkdir(control.Stores[i], 0o700) != nil {
+		if err := os.Mkdir(control.Stores[i], 0o700); err != nil {
 			return false
 		}
 	}
@@ -74,20 +74,22 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()
 	_, err = cluster.WaitFormed(timeoutCtx)
-	return errors.Join(err, closeCluster(ctx, cluster)) == nil
+	closeErr := closeCluster(ctx, cluster)
+	return err == nil && closeErr == nil
 }
 
 // ErrVolume is wrapped in the error for a server crash that only the volume can explain.
 var ErrVolume = errors.New("only the server on the volume crashed, and the same servers form a cluster on tmpfs")
 
-// explainExit wraps the error of a server's exit in ErrVolume if the server crashed, was the only
-// one to, stored on the volume, and a control cluster forms in memory.
+// explainExit adds the cause to the error of a server's exit. It wraps ErrVolume if only the target crashed and a
+// control cluster forms on tmpfs; to try that, it closes the cluster.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *testcluster.ExitError
 	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)
 	if crashedAlone && ctx.Err() == nil {
-		rc.savedPeak = rc.peakMemory()
-		if rc.close(ctx) == nil && rc.formsInMemory(ctx) {
+		rc.savedPeakMemory = rc.peakMemory()
+		closeErr := rc.close(ctx)
+		if closeErr == nil && rc.formsInMemory(ctx) {
 			return fmt.Errorf("%w: %w", ErrVolume, err)
 		}
 	}

@@ -19,20 +19,20 @@ type term struct {
 }
 
 // moveLeaders makes rc.leader the leader of all streams and then of the meta group. It returns the
-// time of the slowest stream's transfer plus that of the meta group's.
+// slowest stream's transfer time plus the meta group's transfer time.
 func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
-	streams := make([]time.Duration, len(rc.layout.Streams))
+	streamTimes := make([]time.Duration, len(rc.layout.Streams))
 	err := rc.eachStream(func(s *jsload.Stream) (err error) {
 		if s.Group.Replicated() {
-			streams[s.Index], err = rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), s.Name, rc.leader)
+			streamTimes[s.Index], err = rc.cluster.SetStreamLeader(ctx, rc.js.Conn(), s.Name, rc.leader)
 		}
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	meta, err := rc.cluster.SetMetaLeader(ctx, rc.leader)
-	return slices.Max(streams) + meta, err
+	metaTime, err := rc.cluster.SetMetaLeader(ctx, rc.leader)
+	return slices.Max(streamTimes) + metaTime, err
 }
 
 // terms returns the term of each Raft group, as seen by the witness.
@@ -48,16 +48,16 @@ func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]term{}
+	byGroup := map[string]term{}
 	for _, groups := range []map[string]testcluster.Group{streams, meta} {
 		for name, group := range groups {
-			all[name] = term{group.Leader, group.Term}
+			byGroup[name] = term{leader: group.Leader, number: group.Term}
 		}
 	}
-	return all, nil
+	return byGroup, nil
 }
 
-// leaders replaces terms on servers without /raftz. It returns no term numbers, and no leader for a
+// leaders is the fallback of terms for servers without /raftz. It returns no term numbers, and no leader for a
 // stream that does not answer.
 func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 	meta, err := rc.cluster.Node(witness).MetaLeader(ctx)
@@ -69,15 +69,16 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 		leaders[s.Index], _ = rc.cluster.StreamLeader(ctx, rc.js.Conn(), s.Name)
 		return nil
 	})
-	all := map[string]term{"": {leader: meta}} // no stream has this name
+	byGroup := map[string]term{"": {leader: meta}} // the meta group, under a name that no stream has
 	for i, s := range rc.layout.Streams {
-		all[s.Name] = term{leader: leaders[i]}
+		byGroup[s.Name] = term{leader: leaders[i]}
 	}
-	return all, context.Cause(ctx)
+	return byGroup, context.Cause(ctx)
 }
 
-// leaderLosses counts the elections since the leaders were moved into place, as metric. It returns nil if
-// the servers do not answer.
+// leaderLosses returns the number of elections since the leaders were moved into place, as a measurement of
+// metric. Without term numbers, a changed leader counts as one election. It returns nil if the servers do not
+// answer.
 func (rc *raftCluster) leaderLosses(ctx context.Context, metric metrics.Metric) []measure.Measurement {
 	now, err := rc.terms(ctx)
 	if err != nil || rc.initialTerms == nil {
@@ -86,8 +87,10 @@ func (rc *raftCluster) leaderLosses(ctx context.Context, metric metrics.Metric) 
 	lost := 0.0
 	for name, before := range rc.initialTerms {
 		after, ok := now[name]
+		if !ok {
+			continue
+		}
 		switch {
-		case !ok:
 		case after.number > before.number:
 			lost += float64(after.number - before.number)
 		case after.leader != before.leader:

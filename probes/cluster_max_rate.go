@@ -17,7 +17,7 @@ const (
 	maxRateDuration = 20 * time.Second
 	// maxRatePublishers is the number of concurrent publishers in that phase.
 	maxRatePublishers = 64
-	// saturatedCPUs is the CPU utilization from which the max rate is only a lower bound.
+	// saturatedCPUs is the CPU utilization at or above which the max rate is only a lower bound.
 	saturatedCPUs = 0.85
 )
 
@@ -35,52 +35,66 @@ func (p *Cluster) publishersOfMaxRate() (byGroup []int) {
 		}
 		return g.Rate
 	}
+	totalRate := workload.Sum(p.Workload, syncedRate)
 	for _, g := range p.Workload.Streams {
-		byGroup = append(byGroup, int(math.Ceil(maxRatePublishers*(syncedRate(g)/workload.Sum(p.Workload, syncedRate)))))
+		share := syncedRate(g) / totalRate
+		byGroup = append(byGroup, int(math.Ceil(maxRatePublishers*share)))
 	}
 	return byGroup
 }
 
-// measureMaxRate publishes as fast as acks, and erasing deletes, allow, to the groups whose acks wait for
-// an fsync.
+// measureMaxRate publishes in a closed loop to the groups whose acks wait for an fsync, and returns the
+// msg/s of each.
 func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	w := rc.spec.Workload
 	publishers := p.publishersOfMaxRate()
-	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
-	outcomes, err := runLoads(len(w.Streams), func(i int) (load.Outcome, error) {
-		g := w.Streams[i]
-		if publishers[i] == 0 {
-			return load.Outcome{}, nil
-		}
-		config := load.Config{
-			Workers: publishers[i], Pacer: load.Closed{Limit: int64(publishers[i]) * p.MaxRatePublishes},
-			Duration: min(rc.env.Duration/3, maxRateDuration), Grace: grace,
-			Counter: rc.env.Meter.Counter(activity.Messages, g.BatchSize()),
-		}
-		return load.Run(ctx, config, func(_ int, n int64) error {
-			ack, err := rc.publisher.Publish(i, n)
-			if err == nil && g.EraseRate > 0 {
-				rc.publisher.Erase(i, n, ack)
-			}
-			return err
-		})
+	sampler := rc.env.StartSampler(rc.pids()...)
+	start := time.Now()
+	outcomes, err := runLoads(len(w.Streams), func(group int) (load.Outcome, error) {
+		return p.publishAtMaxRate(ctx, rc, group, publishers[group])
 	})
 	stats := sampler.Stop()
 	if err != nil {
 		return nil, err
 	}
-	all := mergeOutcomes(outcomes)
-	round := measure.NewRound(start, all.Elapsed, stats)
-	round.Warnings = rc.publishWarnings(all)
-	for i, out := range outcomes {
-		if out.Response != nil {
-			rate := measure.Value(metrics.PublishRate, float64(out.Done*w.Streams[i].BatchSize())/out.Elapsed.Seconds())
-			cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
-			// Publishers that reach their limit are idle until the last one is done.
-			endedEarly := p.MaxRatePublishes > 0 && out.Done == int64(publishers[i])*p.MaxRatePublishes
-			rate.AtLeast = cpuBound || endedEarly
-			round.Add(rate.Of(w.Subject(i)))
+
+	total := mergeOutcomes(outcomes)
+	round := measure.NewRound(start, total.Elapsed, stats)
+	round.Warnings = rc.publishWarnings(total)
+	cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
+	for group, out := range outcomes {
+		if out.Response == nil { // the group had no publishers
+			continue
 		}
+		messages := out.Done * w.Streams[group].BatchSize()
+		rate := measure.Value(metrics.PublishRate, float64(messages)/out.Elapsed.Seconds())
+		// Publishers that reach their limit are idle until the last one is done, which lowers the rate.
+		reachedLimit := p.MaxRatePublishes > 0 && out.Done == int64(publishers[group])*p.MaxRatePublishes
+		rate.AtLeast = cpuBound || reachedLimit
+		round.Add(rate.Of(w.Subject(group)))
 	}
 	return measure.Rounds{round}, nil
+}
+
+// publishAtMaxRate runs the closed loop of one group. Each publisher waits for its ack, and for the erasing
+// delete if one follows. Without publishers, it returns an empty outcome.
+func (p *Cluster) publishAtMaxRate(ctx context.Context, rc *raftCluster, group, publishers int) (load.Outcome, error) {
+	if publishers == 0 {
+		return load.Outcome{}, nil
+	}
+	g := rc.spec.Streams[group]
+	config := load.Config{
+		Workers:  publishers,
+		Pacer:    load.Closed{Limit: int64(publishers) * p.MaxRatePublishes},
+		Duration: min(rc.env.Duration/3, maxRateDuration),
+		Grace:    grace,
+		Counter:  rc.env.Meter.Counter(activity.Messages, g.BatchSize()),
+	}
+	return load.Run(ctx, config, func(_ int, n int64) error {
+		ack, err := rc.publisher.Publish(group, n)
+		if err == nil && g.EraseRate > 0 {
+			rc.publisher.Erase(group, n, ack)
+		}
+		return err
+	})
 }

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// The shortest pause that the embedded nats-server is configured to log, and the shortest that
-	// an external one logs (readLoopReport in its client.go).
+	// embeddedMinLoggedPause is the shortest read loop pause that the embedded nats-server is configured to log.
 	embeddedMinLoggedPause = 100 * time.Millisecond
-	MinLoggedPause         = 2 * time.Second
-	// raftzInterval is the time between samples of the lag, and raftzTimeout the time after which a
-	// server counts as blocked.
+	// MinLoggedPause is the shortest read loop pause that an external nats-server logs (readLoopReport in its
+	// client.go).
+	MinLoggedPause = 2 * time.Second
+	// raftzInterval is the time between samples of the lag.
 	raftzInterval = 500 * time.Millisecond
-	raftzTimeout  = time.Second
+	// raftzTimeout is how long a server may take to answer /raftz before it counts as blocked.
+	raftzTimeout = time.Second
 	// infoInterval is the time between stream info requests, as exporters and operators send them.
-	// They block a read loop on the stream's locks, which is what the server warns about.
+	// Such a request blocks a read loop on the stream's locks, and the server logs that pause.
 	infoInterval = 100 * time.Millisecond
 	// maintenanceInterval is the time between forced WriteFullState calls and meta snapshots.
 	maintenanceInterval = time.Second
@@ -36,11 +37,11 @@ const (
 // clusterMonitor watches the server on the volume during a load, and times maintenance that the
 // server would otherwise run only every minute or two.
 type clusterMonitor struct {
-	rc    *raftCluster
-	start time.Time
-	// stopLoops ends the loops after their current operation, and abort ends that operation.
-	stopLoops, abort context.CancelFunc
-	loops            sync.WaitGroup
+	rc        *raftCluster
+	start     time.Time
+	stopLoops context.CancelFunc // ends the loops after their current operation
+	abort     context.CancelFunc // also ends the current operations
+	loops     sync.WaitGroup
 
 	lag                     lagTracker
 	fullState, metaSnapshot commandTimes
@@ -52,10 +53,14 @@ func (rc *raftCluster) startMonitor(ctx context.Context, maintenance bool) *clus
 	ctx, abort := context.WithCancel(ctx)
 	running, stopLoops := context.WithCancel(ctx)
 	m := &clusterMonitor{rc: rc, start: time.Now(), stopLoops: stopLoops, abort: abort}
+	// repeat calls fn in the background, at least once, with a pause between the calls.
 	repeat := func(pause time.Duration, fn func(ctx context.Context, turn int)) {
 		m.loops.Go(func() {
-			for turn := 0; turn == 0 || sleep(running, pause) == nil; turn++ {
+			for turn := 0; ; turn++ {
 				fn(ctx, turn)
+				if err := sleep(running, pause); err != nil {
+					return
+				}
 			}
 		})
 	}
@@ -70,14 +75,15 @@ func (rc *raftCluster) startMonitor(ctx context.Context, maintenance bool) *clus
 // stop ends the monitor. A running command may finish within the grace period of the round.
 func (m *clusterMonitor) stop() error {
 	m.stopLoops()
-	overdue := time.AfterFunc(time.Until(m.start.Add(m.rc.env.Duration+grace)), m.abort)
+	graceEnd := m.start.Add(m.rc.env.Duration + grace)
+	abortTimer := time.AfterFunc(time.Until(graceEnd), m.abort)
 	m.loops.Wait()
-	overdue.Stop()
+	abortTimer.Stop()
 	m.abort()
 	return m.err
 }
 
-// streamName returns the name of the stream whose turn it is.
+// streamName returns the name of the stream for a turn of a loop. The streams take turns.
 func (m *clusterMonitor) streamName(turn int) string {
 	return m.rc.layout.Streams[turn%len(m.rc.layout.Streams)].Name
 }
@@ -88,54 +94,57 @@ func (m *clusterMonitor) requestStreamInfo(_ context.Context, turn int) {
 	_ = m.rc.js.Conn().PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil)
 }
 
-// sampleLag compares the Raft groups on the volume with those on the witness. It reads the witness
-// first, since the server on the volume should already have those entries.
+// sampleLag compares the target's Raft groups with the witness's. It reads the witness first, so that the
+// target should already have every entry that the witness reports.
 func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
 	raftz := func(server int) (map[string]testcluster.Group, error) {
 		ctx, cancel := context.WithTimeout(ctx, raftzTimeout)
 		defer cancel()
 		return m.rc.cluster.Node(server).Raftz(ctx)
 	}
-	others, _ := raftz(witness) // without them, only the server's own entries count
-	own, err := raftz(target)
+	witnessGroups, _ := raftz(witness) // if that fails, only the target's own entries count
+	targetGroups, err := raftz(target)
 	if errors.Is(err, testcluster.ErrNoRaftz) {
 		return
 	}
 	if err == nil {
-		m.lag.update(own)
+		m.lag.update(targetGroups)
 	}
-	m.lag.sample(others, m.rc.publisher.MaxStreamInFlight())
+	m.lag.sample(witnessGroups, m.rc.publisher.MaxStreamInFlight())
 }
 
-// lagTracker keeps the max lag and pending entries of the server on the volume, over its Raft
-// groups and over time.
+// lagTracker keeps the target's max lag and max pending entries, over all its Raft groups and over time.
 type lagTracker struct {
-	// own is the server's last response. It blocks while a group's lock is held, and is assumed to
-	// apply nothing meanwhile.
-	own               map[string]testcluster.Group
-	answered, sampled bool
-	lag, pending      uint64
+	// targetGroups is the target's last response to /raftz. The request blocks while a group's lock is held,
+	// so a target that does not answer is assumed to have applied nothing since.
+	targetGroups map[string]testcluster.Group
+	answered     bool   // update was called
+	sampled      bool   // sample was called
+	lag          uint64 // entries or publishes that the target has not applied
+	pending      uint64 // entries in the target's own log that it has not applied
 }
 
-// update records a response of the server on the volume.
-func (t *lagTracker) update(own map[string]testcluster.Group) {
-	t.own, t.answered = own, true
-	for _, group := range own {
+// update records a response of the target.
+func (t *lagTracker) update(targetGroups map[string]testcluster.Group) {
+	t.targetGroups = targetGroups
+	t.answered = true
+	for _, group := range targetGroups {
 		t.pending = max(t.pending, clampedSub(group.PIndex, group.Applied))
 		t.lag = max(t.lag, clampedSub(group.PIndex+group.Proposals, group.Applied))
 	}
 }
 
-// sample records another server's groups, and the publishes of one stream that wait for the server
-// on the volume.
-func (t *lagTracker) sample(others map[string]testcluster.Group, waiting uint64) {
-	t.lag, t.sampled = max(t.lag, waiting), true
-	for name, group := range others {
-		t.lag = max(t.lag, clampedSub(group.Committed, t.own[name].Applied))
+// sample records how far the target is behind the witness's groups. unacked is the largest number of publishes
+// to one stream that are waiting for the target, which shows the lag of a blocked leader.
+func (t *lagTracker) sample(witnessGroups map[string]testcluster.Group, unacked uint64) {
+	t.sampled = true
+	t.lag = max(t.lag, unacked)
+	for name, group := range witnessGroups {
+		t.lag = max(t.lag, clampedSub(group.Committed, t.targetGroups[name].Applied))
 	}
 }
 
-// clampedSub returns a-b, or 0 if b is larger. The counters are not read atomically.
+// clampedSub returns a-b, or 0 if b is larger, which happens with counters that are not read atomically.
 func clampedSub(a, b uint64) uint64 { return a - min(a, b) }
 
 // maintain writes the state of the next stream and takes a meta snapshot.
@@ -146,8 +155,8 @@ func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
 	if ctx.Err() != nil {
 		return
 	}
-	// Give the meta group something to snapshot, without writing to the streams under load. If that
-	// fails, the snapshot is skipped or unfinished.
+	// Give the meta group something to snapshot, without writing to the streams under load. If the
+	// update fails, the snapshot is skipped or unfinished.
 	begin := time.Now()
 	_, _ = m.rc.js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{
 		Name: "STOREBENCH-SMALL", Storage: jetstream.MemoryStorage, Description: strconv.Itoa(turn),
@@ -163,13 +172,14 @@ func (m *clusterMonitor) runCommand(
 	var reply natsfs.NodeReply
 	err := m.rc.cluster.Node(target).Do(ctx, command, &reply)
 	end := time.Since(m.start)
+	errno := errnoIn(reply.Error)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		*times = append(*times, commandTime{end: end, latency: time.Since(begin), unfinished: true})
 	case err != nil:
 		m.err = err
-	case errnoIn(reply.Error) != 0: // nats-server does not log this error
-		m.err = writeError{"a server failed to write to its volume: " + reply.Error, errnoIn(reply.Error)}
+	case errno != 0: // nats-server does not log this error
+		m.err = writeError{detail: reply.Error, errno: errno}
 	case reply.Error == "" && !reply.Skipped:
 		*times = append(*times, commandTime{end: end, latency: reply.End.Sub(reply.Begin)})
 	}
@@ -181,6 +191,7 @@ type commandTime struct {
 	unfinished   bool
 }
 
+// commandTimes holds the runs of one maintenance command.
 type commandTimes []commandTime
 
 // distribution returns the latencies, with unfinished ones censored.
@@ -201,27 +212,28 @@ func (times commandTimes) distribution(elapsed time.Duration) *measure.Distribut
 }
 
 // measurements returns what a stopped monitor has measured.
-func (m *clusterMonitor) measurements(elapsed time.Duration) (all []measure.Measurement) {
+func (m *clusterMonitor) measurements(elapsed time.Duration) (measured []measure.Measurement) {
 	if m.lag.sampled {
-		all = append(all, measure.Value(metrics.ReplicaLag, float64(m.lag.lag)))
+		measured = append(measured, measure.Value(metrics.ReplicaLag, float64(m.lag.lag)))
 	}
 	if m.lag.answered {
-		all = append(all, measure.Value(metrics.PendingEntries, float64(m.lag.pending)))
+		measured = append(measured, measure.Value(metrics.PendingEntries, float64(m.lag.pending)))
 	}
 	// If an external nats-server logged no pause, it is only known to be below MinLoggedPause.
-	if pause := m.maxReadloopPause(); pause > 0 || m.rc.env.Raft.Program == "" {
-		all = append(all, measure.Value(metrics.ReadloopPause, pause.Seconds()))
+	embedded := m.rc.env.Raft.Program == ""
+	if pause := m.maxReadloopPause(); pause > 0 || embedded {
+		measured = append(measured, measure.Value(metrics.ReadloopPause, pause.Seconds()))
 	}
 	if len(m.metaSnapshot) > 0 {
-		all = append(all, measure.Latency(metrics.MetaSnapshot, m.metaSnapshot.distribution(elapsed)))
+		measured = append(measured, measure.Latency(metrics.MetaSnapshot, m.metaSnapshot.distribution(elapsed)))
 	}
 	if len(m.fullState) > 0 {
-		all = append(all, measure.Latency(metrics.ServerFullState, m.fullState.distribution(elapsed)))
+		measured = append(measured, measure.Latency(metrics.ServerFullState, m.fullState.distribution(elapsed)))
 	}
-	return all
+	return measured
 }
 
-// maxReadloopPause returns the longest pause that a server on a volume has logged, or 0.
+// maxReadloopPause returns the longest read loop pause that the target has logged, or 0.
 func (m *clusterMonitor) maxReadloopPause() (pause time.Duration) {
 	for _, line := range m.rc.volumeLines(m.start) {
 		if line.Kind == serverlog.ReadLoopSlow {

@@ -27,19 +27,23 @@ func (l serverLine) String() string {
 // logLines returns the servers' storage-related log lines since a time, sorted by descending level,
 // severity and duration.
 func (rc *raftCluster) logLines(since time.Time) []serverLine {
-	var all []serverLine
+	var lines []serverLine
 	for i, n := range rc.cluster.Nodes() {
 		for _, e := range n.Log(since) {
-			all = append(all, serverLine{i, e})
+			lines = append(lines, serverLine{server: i, Event: e})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b serverLine) int {
-		return cmp.Or(cmp.Compare(b.Level, a.Level), cmp.Compare(severity(b), severity(a)), cmp.Compare(b.Took, a.Took))
+	slices.SortStableFunc(lines, func(a, b serverLine) int {
+		return cmp.Or(
+			cmp.Compare(b.Level, a.Level),
+			cmp.Compare(severity(b), severity(a)),
+			cmp.Compare(b.Took, a.Took),
+		)
 	})
-	return all
+	return lines
 }
 
-// volumeLines is logLines without the servers that store in memory.
+// volumeLines is logLines for the server on the volume only.
 func (rc *raftCluster) volumeLines(since time.Time) []serverLine {
 	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return l.server != target })
 }
@@ -52,7 +56,7 @@ func severity(l serverLine) int {
 	return 0
 }
 
-// attachLog adds the most severe log lines since its start to each round that has none yet.
+// attachLog gives each round that has no log yet the target's most severe log lines since the round began.
 func (rc *raftCluster) attachLog(rounds measure.Rounds) {
 	for i, round := range rounds {
 		if round.System.Log == nil {
@@ -61,7 +65,7 @@ func (rc *raftCluster) attachLog(rounds measure.Rounds) {
 	}
 }
 
-// firstLogLines converts as many lines as a round keeps.
+// firstLogLines converts the first measure.MaxLogLines lines for the result file.
 func firstLogLines(lines []serverLine) (converted []measure.LogLine) {
 	for _, l := range lines[:min(len(lines), measure.MaxLogLines)] {
 		line := measure.LogLine{Text: l.String(), Kind: string(l.Kind), Seconds: l.Took.Seconds()}
@@ -70,12 +74,12 @@ func firstLogLines(lines []serverLine) (converted []measure.LogLine) {
 	return converted
 }
 
-// loggedWriteError returns an error if the server on the volume logged a failed write. Its Raft groups
-// continue without it, so no metric would show the failure.
+// loggedWriteError returns an error if the server on the volume logged a failed write. The Raft groups
+// continue without that server, so no metric would show the failure.
 func (rc *raftCluster) loggedWriteError() error {
 	for _, l := range rc.volumeLines(time.Time{}) {
 		if errno := writeErrno(l.Event); errno != 0 {
-			return writeError{"a server failed to write to its volume: " + l.String(), errno}
+			return writeError{detail: l.String(), errno: errno}
 		}
 	}
 	return nil
@@ -83,11 +87,11 @@ func (rc *raftCluster) loggedWriteError() error {
 
 // writeError is a failed write of a server, with its errno.
 type writeError struct {
-	text  string
-	errno syscall.Errno
+	detail string // the log line or the reply
+	errno  syscall.Errno
 }
 
-func (e writeError) Error() string { return e.text }
+func (e writeError) Error() string { return "a server failed to write to its volume: " + e.detail }
 func (e writeError) Unwrap() error { return e.errno }
 
 // writeKinds are the log events of failed writes. A server that stops or steps down logs some of

@@ -17,9 +17,12 @@ import (
 	"storebench/results/measure"
 )
 
-// Server indexes. target stores on the volume, witness is the server that clients connect to, and
-// bystander is the third.
-const target, witness, bystander = 0, 1, 2
+// The indexes of the three servers.
+const (
+	target    = 0 // stores on the volume under test
+	witness   = 1 // stores on tmpfs; the publishers connect to it, and the target is compared with it
+	bystander = 2 // stores on tmpfs
+)
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
 // leader.
@@ -27,26 +30,29 @@ const requestTimeout = jsload.RequestTimeout
 
 // raftCluster is a running cluster with its streams.
 type raftCluster struct {
-	spec         clusterSpec
-	leader       int // the server that leads all replicated streams and the meta group
-	env          *Env
-	opts         testcluster.Options
-	cluster      *testcluster.Cluster
-	js           jetstream.JetStream // connected to witness; nil until the setup
-	layout       jsload.Layout
-	publisher    *jsload.Publisher
-	consumers    *jsload.Consumers // nil until they are started
-	initialTerms map[string]term   // by Raft group, once the leaders were in place
-	savedPeak    int64             // of peakMemory, before the server is killed
+	spec            clusterSpec
+	leader          int // index of the server that leads all replicated streams and the meta group
+	env             *Env
+	opts            testcluster.Options
+	cluster         *testcluster.Cluster
+	js              jetstream.JetStream // connected to witness; nil until the setup
+	layout          jsload.Layout
+	publisher       *jsload.Publisher
+	consumers       *jsload.Consumers // nil until they are started
+	initialTerms    map[string]term   // by Raft group, once the leaders were in place
+	savedPeakMemory int64             // peakMemory before the target was killed
 }
 
 // clusterFunc measures a cluster that has its streams.
 type clusterFunc func(context.Context, *raftCluster) (measure.Rounds, error)
 
-// withRaft forms a cluster, creates its streams, moves the leaders to one server, and calls fn. It adds
-// the rounds of those steps. If the leader is on the volume, it starts the consumers before the move.
-// If the volume keeps the cluster from forming in time, that is a measurement, not an error.
-func (s clusterSpec) withRaft(
+// withRunningCluster forms a cluster, creates its streams, moves all leaders to one server, calls fn, and closes
+// the cluster. configure may change the servers' options. If leader is the target, the consumers start before the
+// leaders move; otherwise fn must start them.
+//
+// It returns a round for the formation, a round for the leader transfer, and then the rounds of fn. If the volume
+// keeps the cluster from forming in time, that is a measurement, not an error.
+func (s clusterSpec) withRunningCluster(
 	ctx context.Context, env *Env, leader int, configure func(*testcluster.Options), fn clusterFunc,
 ) (measure.Rounds, error) {
 	start := time.Now() // precedes the first log line
@@ -55,44 +61,51 @@ func (s clusterSpec) withRaft(
 		return nil, err
 	}
 	rc.leader = leader
-	interference := rc.cluster.WatchInterference()
+	stopWatching := rc.cluster.WatchInterference()
+
 	sampler := env.StartSampler(rc.pids()...)
 	rounds, err := rc.awaitFormation(ctx, start, sampler)
 	if err == nil && !setupTimedOut(rounds[0]) {
-		var later measure.Rounds
-		later, err = rc.run(ctx, fn)
-		rounds = append(rounds, later...)
+		var laterRounds measure.Rounds
+		laterRounds, err = rc.setUpAndMeasure(ctx, fn)
+		rounds = append(rounds, laterRounds...)
 	}
 	if len(rounds) > 0 {
 		rounds[0].Add(measure.Value(metrics.ServerMemory, float64(rc.peakMemory())))
 	}
-	if cause := interference(); cause != nil { // its delays would be blamed on the volume
-		rounds, err = nil, cause
+
+	if interference := stopWatching(); interference != nil {
+		rounds = nil // their delays would be blamed on the volume
+		err = interference
 	}
-	closed := rc.close(ctx) // completes the logs
+	closeErr := rc.close(ctx) // completes the logs
 	rc.attachLog(rounds)
-	return rounds, joinErrors(err, rc.loggedWriteError(), closed)
+	return rounds, joinErrors(err, rc.loggedWriteError(), closeErr)
 }
 
 // setupTimedOut reports whether r is a round of the setup that did not finish.
 func setupTimedOut(r measure.Round) bool {
 	m := r.Measurements[0]
-	return (m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer) && m.Latency.Unfinished > 0
+	isSetup := m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer
+	return isSetup && m.Latency.Unfinished > 0
 }
 
 // start launches the three servers without waiting for them to form a cluster.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcluster.Options)) (*raftCluster, error) {
 	rc := &raftCluster{spec: s, env: env, layout: jsload.NewLayout(s.Workload, streamPrefix, subjectPrefix)}
 	opts := testcluster.Options{
-		Program: env.Raft.Program, Inherit: env.Locks,
-		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Server.SyncAlways(),
+		Program:         env.Raft.Program,
+		Inherit:         env.Locks,
+		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version),
+		SyncAlways:      s.Server.SyncAlways(),
 	}
 	if s.Server.Encrypted() {
 		opts.Cipher = s.Server.Cipher
 	}
 	configure(&opts)
 	var err error
-	if opts.Stores, err = makeStoreDirs(env); err != nil {
+	opts.Stores, err = makeStoreDirs(env)
+	if err != nil {
 		return nil, err
 	}
 	rc.opts = opts
@@ -119,23 +132,23 @@ func makeStoreDirs(env *Env) (dirs [testcluster.Size]string, err error) {
 	return dirs, err
 }
 
-// run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
-// unexpectedly, the measurements of fn say nothing about the volume and are discarded.
-func (rc *raftCluster) run(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {
-	moved, err := rc.setupStreams(ctx)
-	if died := rc.checkAlive(ctx); died != nil {
-		return nil, errors.Join(err, died)
+// setUpAndMeasure sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
+// unexpectedly, the measurements of fn are no evidence about the volume and are discarded.
+func (rc *raftCluster) setUpAndMeasure(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {
+	transferRound, err := rc.setupStreams(ctx)
+	if exitErr := rc.checkAlive(ctx); exitErr != nil {
+		return nil, errors.Join(err, exitErr)
 	}
 	if err != nil {
 		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
-	rounds := measure.Rounds{moved}
-	if setupTimedOut(moved) {
+	rounds := measure.Rounds{transferRound}
+	if setupTimedOut(transferRound) {
 		return rounds, nil
 	}
 	measured, err := fn(ctx, rc)
-	if died := rc.checkAlive(ctx); died != nil {
-		return rounds, errors.Join(err, died)
+	if exitErr := rc.checkAlive(ctx); exitErr != nil {
+		return rounds, errors.Join(err, exitErr)
 	}
 	return append(rounds, measured...), err
 }
@@ -151,20 +164,20 @@ func (rc *raftCluster) checkAlive(ctx context.Context) error {
 }
 
 // pids returns the process IDs of the servers, by server index.
-func (rc *raftCluster) pids() (all []int) {
+func (rc *raftCluster) pids() (pids []int) {
 	for _, n := range rc.cluster.Nodes() {
-		all = append(all, n.PID())
+		pids = append(pids, n.PID())
 	}
-	return all
+	return pids
 }
 
 // peakMemory returns the peak resident memory of the server on the volume, including killed processes.
 func (rc *raftCluster) peakMemory() int64 {
-	return max(rc.savedPeak, rc.cluster.Node(target).PeakMemory())
+	return max(rc.savedPeakMemory, rc.cluster.Node(target).PeakMemory())
 }
 
-// close kills the servers. It returns ErrAborted if the one on the volume does not exit, since it has
-// writes in flight. A server in memory that does not exit only lacks CPU.
+// close stops the clients and kills the servers. It returns ErrAborted if the target does not exit, since that
+// server has writes in flight. If a server on tmpfs does not exit, the cause is only CPU contention.
 func (rc *raftCluster) close(ctx context.Context) error {
 	if rc.consumers != nil {
 		rc.consumers.Stop()
@@ -173,8 +186,8 @@ func (rc *raftCluster) close(ctx context.Context) error {
 		rc.js.Conn().Close()
 	}
 	err := closeCluster(ctx, rc.cluster)
-	var left *testcluster.StillRunningError
-	if errors.As(err, &left) && slices.Contains(left.Nodes, target) {
+	var stillRunning *testcluster.StillRunningError
+	if errors.As(err, &stillRunning) && slices.Contains(stillRunning.Nodes, target) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err

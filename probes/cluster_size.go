@@ -12,13 +12,11 @@ import (
 	"storebench/profiles/workload"
 )
 
-// The load per CPU that leaves three servers and their clients about half of that CPU. The
-// default workload, reduced for 2 CPUs, used 0.9 of them (one run).
+// The load per CPU at which three servers and their clients use about half of that CPU. The default
+// workload, reduced for 2 CPUs, used 0.9 CPUs (one run).
 const (
-	// clusterMessagesPerCPU counts publishes and deliveries per second, and clusterBytesPerCPU their
-	// payload.
-	clusterMessagesPerCPU  = 500
-	clusterBytesPerCPU     = 2 << 20
+	clusterMessagesPerCPU  = 500     // publishes and deliveries per second
+	clusterBytesPerCPU     = 2 << 20 // their payload per second
 	clusterConsumersPerCPU = 4
 	clusterStreamsPerCPU   = 4
 	maxClusterStreams      = 8
@@ -42,8 +40,12 @@ func (p *Cluster) serverFootprint() Footprint {
 
 // assetBytes returns the space for the meta group, and for the small files of the streams and consumers.
 func (p *Cluster) assetBytes() int64 {
-	const meta, perAsset = 1 << 20, 96 << 10
-	return meta + perAsset*int64(p.Workload.StreamCount()+p.Workload.ConsumerCount())
+	const (
+		metaGroupBytes = 1 << 20
+		bytesPerAsset  = 96 << 10
+	)
+	assets := p.Workload.StreamCount() + p.Workload.ConsumerCount()
+	return metaGroupBytes + bytesPerAsset*int64(assets)
 }
 
 // publishBytes returns the most space that one publish to g takes on a server.
@@ -51,8 +53,9 @@ func publishBytes(g workload.StreamGroup) float64 {
 	// A record or a Raft entry, without its payload, is smaller than this.
 	const overhead = 256
 	copies := 2.0 // in the stream, and in its Raft log or the store that stages a batch
-	if g.EraseRate > 0 || g.Config.Compression != "" || g.Config.Kind() != workload.KindStream {
-		copies++ // while its block is rewritten
+	rewritesBlocks := g.EraseRate > 0 || g.Config.Compression != "" || g.Config.Kind() != workload.KindStream
+	if rewritesBlocks {
+		copies++
 	}
 	consumerEntries := 2 * readersPerMessage(g) // a delivery and an ack
 	perMessage := copies*float64(g.Size+overhead) + consumerEntries*overhead
@@ -70,8 +73,8 @@ func (p *Cluster) openLoopBytes() float64 {
 	})
 }
 
-// closedLoopBytes returns the space for the publishes that measure the max rate, which is infinite if only
-// time limits them.
+// closedLoopBytes returns the space for the publishes that measure the max rate, which is infinite
+// without MaxRatePublishes.
 func (p *Cluster) closedLoopBytes() (bytes float64) {
 	if !p.Workload.WaitsForFsync() {
 		return 0
@@ -85,43 +88,33 @@ func (p *Cluster) closedLoopBytes() (bytes float64) {
 	return bytes
 }
 
-// The range of Cluster.MaxRatePublishes. Too few overstate the rate: with 2, it was 20% higher than without a
-// limit (64 KiB messages, three runs each).
-const leastMaxRatePublishes, mostMaxRatePublishes = 8, 1 << 16
+// The range of Cluster.MaxRatePublishes. Too few publishes overstate the rate: with 2, the rate was 20% higher
+// than without a limit (64 KiB messages, three runs each).
+const (
+	leastMaxRatePublishes = 8
+	mostMaxRatePublishes  = 1 << 16
+)
 
-// clusterScale is the size of a cluster's load, as the number of CPUs that it is meant for.
+// clusterScale is the size of a cluster's load, expressed as the number of CPUs that the load is meant for.
 type clusterScale struct {
-	assets float64 // decides the streams and consumers
-	rate   float64
+	assets float64 // sets the number of streams and consumers
+	rate   float64 // sets the publish rates
 }
 
 // Fit implements Fitter. It lowers the load until the servers measure the volume rather than the CPUs, which
-// is expected and needs no caveat. It then lowers it further until the stores fit their space.
+// is expected and needs no caveat. It then lowers the load further until the stores fit their space.
 func (p *Cluster) Fit(limits Limits) string {
-	const step, minScale = 0.9, 0.01
 	requested := p.Workload
 	cpus := cmp.Or(limits.CPUs, assumedCPUs)
-	scale := clusterScale{assets: cpus, rate: cpus}
+	cpuScale := clusterScale{assets: cpus, rate: cpus}
 	p.Duration = limits.Time
-	p.Workload = scale.apply(requested)
+	p.Workload = cpuScale.apply(requested)
 
 	shortage := p.shortage(limits)
 	if shortage != "" && requested.WaitsForFsync() {
 		p.MaxRatePublishes = mostMaxRatePublishes
 	}
-	for p.shortage(limits) != "" && scale.assets > minScale {
-		// The part that takes the most space shrinks first.
-		assets := float64(p.assetBytes())
-		switch {
-		case p.MaxRatePublishes > leastMaxRatePublishes && p.closedLoopBytes() > max(assets, p.openLoopBytes()):
-			p.MaxRatePublishes = int64(step * float64(p.MaxRatePublishes))
-		case scale.rate > minScale && p.openLoopBytes() > assets:
-			scale.rate *= step
-		default:
-			scale.assets *= step
-		}
-		p.Workload = scale.apply(requested)
-	}
+	scale := p.shrinkToFit(requested, cpuScale, limits)
 
 	var caveats []string
 	if scale.rate < cpus || scale.assets < cpus {
@@ -132,11 +125,35 @@ func (p *Cluster) Fit(limits Limits) string {
 		caveats = append(caveats, fmt.Sprintf("the max rate is measured over at most %s publishes, to fit %s",
 			units.Comma(p.MaxRatePublishes*maxRatePublishers), shortage))
 	}
-	if streams := p.Workload.StreamCount(); requested.WaitsForFsync() && streams < requested.StreamCount() {
+	streams := p.Workload.StreamCount()
+	if requested.WaitsForFsync() && streams < requested.StreamCount() {
 		caveats = append(caveats, fmt.Sprintf("the max rate is measured with %d of %d streams, to fit this machine; "+
 			"more streams may reach a higher rate", streams, requested.StreamCount()))
 	}
 	return strings.Join(caveats, "; ")
+}
+
+// shrinkToFit lowers p.Workload and p.MaxRatePublishes in steps of 10%, until the servers are within limits or
+// nothing is left to shrink. Each step shrinks the part that takes the most space. It returns the final scale.
+func (p *Cluster) shrinkToFit(requested workload.Workload, scale clusterScale, limits Limits) clusterScale {
+	const (
+		step     = 0.9
+		minScale = 0.01
+	)
+	for p.shortage(limits) != "" && scale.assets > minScale {
+		assetBytes := float64(p.assetBytes())
+		openLoopBytes := p.openLoopBytes()
+		switch {
+		case p.MaxRatePublishes > leastMaxRatePublishes && p.closedLoopBytes() > max(assetBytes, openLoopBytes):
+			p.MaxRatePublishes = int64(step * float64(p.MaxRatePublishes))
+		case scale.rate > minScale && openLoopBytes > assetBytes:
+			scale.rate *= step
+		default:
+			scale.assets *= step
+		}
+		p.Workload = scale.apply(requested)
+	}
+	return scale
 }
 
 // shortage names the first of the known limits that the servers exceed, or returns "".
@@ -157,48 +174,66 @@ func (p *Cluster) shortage(limits Limits) string {
 func (s clusterScale) apply(requested workload.Workload) workload.Workload {
 	w := requested.Clone()
 	s.limitAssets(w)
-
-	messagesPerCPU := float64(clusterMessagesPerCPU)
-	if requested.WaitsForFsync() {
-		messagesPerCPU = syncAlwaysMessagesPerCPU
-	}
-	neededCPUs := workload.Sum(w, func(g workload.StreamGroup) float64 {
-		return g.Rate * (1 + readersPerMessage(g)) / min(messagesPerCPU, clusterBytesPerCPU/float64(g.Size))
-	})
-	for i, full := range requested.Streams {
-		if full.Rate == 0 {
+	neededCPUs := clusterCPUs(w, requested.WaitsForFsync())
+	for i, original := range requested.Streams {
+		if original.Rate == 0 {
 			continue
 		}
-		const roundingError = 1e-9
 		g := &w.Streams[i]
-		g.Rate = min(g.Rate, math.Ceil(g.Rate*s.rate/neededCPUs-roundingError))
-		if requested.Server.WaitsForFsync(full) { // a stream must not need more fsyncs than in the workload
-			g.Rate = min(g.Rate, max(0.1, full.Rate*float64(g.Count)/float64(full.Count)))
+		const roundingError = 1e-9 // keeps Ceil from rounding up a whole number
+		affordableRate := math.Ceil(g.Rate*s.rate/neededCPUs - roundingError)
+		g.Rate = min(g.Rate, affordableRate)
+		if requested.Server.WaitsForFsync(original) {
+			// With fewer streams, a stream must not need more fsyncs than in the workload.
+			const minRate = 0.1
+			proportionalRate := max(minRate, original.Rate*float64(g.Count)/float64(original.Count))
+			g.Rate = min(g.Rate, proportionalRate)
 		}
-		g.EraseRate = min(g.Rate, g.EraseRate*g.Rate/full.Rate)
-		// Few enough keys that puts replace old values within about a second.
-		g.Keys = min(g.EffectiveKeys(), max(int(g.Rate)/max(1, g.Config.MaxMsgsPerSubject), g.ConsumerCount(), g.Count))
+		g.EraseRate = min(g.Rate, g.EraseRate*g.Rate/original.Rate)
+		g.Keys = min(g.EffectiveKeys(), maxClusterKeys(*g))
 	}
 	return w
+}
+
+// clusterCPUs returns the number of CPUs that a test cluster should have for the rates of w.
+func clusterCPUs(w workload.Workload, waitsForFsync bool) float64 {
+	messagesPerCPU := float64(clusterMessagesPerCPU)
+	if waitsForFsync {
+		messagesPerCPU = syncAlwaysMessagesPerCPU
+	}
+	return workload.Sum(w, func(g workload.StreamGroup) float64 {
+		messageRate := g.Rate * (1 + readersPerMessage(g)) // publishes and deliveries
+		ratePerCPU := min(messagesPerCPU, clusterBytesPerCPU/float64(g.Size))
+		return messageRate / ratePerCPU
+	})
+}
+
+// maxClusterKeys returns few enough keys for g that puts replace old values within about a second, but at least
+// one key for each consumer and each stream.
+func maxClusterKeys(g workload.StreamGroup) int {
+	history := max(1, g.Config.MaxMsgsPerSubject)
+	keysFilledPerSecond := int(g.Rate) / history
+	return max(keysFilledPerSecond, g.ConsumerCount(), g.Count)
 }
 
 // limitAssets lowers the number of streams and consumers in w. The groups get equal shares, and keep at least
 // one stream each.
 func (s clusterScale) limitAssets(w workload.Workload) {
-	perGroup := func(perCPU float64, most int) int {
-		total := min(int(math.Ceil(perCPU*s.assets)), most)
+	sharePerGroup := func(perCPU float64, maxTotal int) int {
+		total := min(int(math.Ceil(perCPU*s.assets)), maxTotal)
 		return max(1, total/len(w.Streams))
 	}
-	maxStreams := perGroup(clusterStreamsPerCPU, maxClusterStreams)
+	maxStreams := sharePerGroup(clusterStreamsPerCPU, maxClusterStreams)
 	if w.WaitsForFsync() {
-		maxStreams = perGroup(syncAlwaysStreamsPerCPU, maxSyncAlwaysStreams)
+		maxStreams = sharePerGroup(syncAlwaysStreamsPerCPU, maxSyncAlwaysStreams)
 	}
-	maxConsumers := perGroup(clusterConsumersPerCPU, math.MaxInt)
+	consumerShare := sharePerGroup(clusterConsumersPerCPU, math.MaxInt)
 	for i := range w.Streams {
 		g := &w.Streams[i]
 		g.Count = min(g.Count, maxStreams)
+		maxConsumers := max(consumerShare, g.Count) // every stream may keep a consumer
 		for j, c := range g.Consumers {
-			g.Consumers[j].Count = min(c.Count, max(maxConsumers, g.Count))
+			g.Consumers[j].Count = min(c.Count, maxConsumers)
 		}
 	}
 }

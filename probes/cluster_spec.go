@@ -21,7 +21,7 @@ type clusterSpec struct {
 // nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
 const defaultStartupTimeout = 20 * time.Second
 
-// fullFootprint returns the most space of one server: each stream, its Raft log up to compaction
+// fullFootprint returns the most space that one server can use: each stream, its Raft log up to compaction
 // (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
 func (s clusterSpec) fullFootprint() Footprint {
 	const (
@@ -29,23 +29,32 @@ func (s clusterSpec) fullFootprint() Footprint {
 		logBlock     = 4 << 20
 		compactedLog = 8 << 20
 		perConsumer  = 256 << 10
+
+		serverFiles      = 256
+		filesPerStream   = 96
+		filesPerConsumer = 24
 	)
-	all := Footprint{Bytes: compactedLog, Files: 256}
+	total := Footprint{Bytes: compactedLog, Files: serverFiles} // with the meta group
 	for _, g := range s.Streams {
-		streams, consumers := int64(g.Count), int64(g.ConsumerCount())
-		perStream := int64(g.Config.MaxBytes)*5/4 + streamBlock
+		streams := int64(g.Count)
+		consumers := int64(g.ConsumerCount())
+		stored := int64(g.Config.MaxBytes) * 5 / 4 // a quarter more for the block being discarded
+		perStream := stored + streamBlock
 		if g.Replicated() {
 			perStream += compactedLog + logBlock
 		}
-		all = all.Plus(Footprint{Bytes: streams*perStream + consumers*perConsumer, Files: streams*96 + consumers*24})
+		total = total.Plus(Footprint{
+			Bytes: streams*perStream + consumers*perConsumer,
+			Files: streams*filesPerStream + consumers*filesPerConsumer,
+		})
 	}
-	return all
+	return total
 }
 
-// idleServerMemory covers one server under a light load, in bytes.
+// idleServerMemory is the memory of one server under a light load, in bytes.
 const idleServerMemory = 64 << 20
 
-// info adds what all cluster probes share to i.
+// info completes i with the peers' footprint, and with the time and the metrics of the cluster's setup.
 func (s clusterSpec) info(i Info) Info {
 	i.PeerFootprint = i.Footprint
 	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout

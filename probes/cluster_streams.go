@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
+	"storebench/internal/sys/sampling"
 	"storebench/results/measure"
 )
 
@@ -29,44 +30,69 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 	return err
 }
 
-// setupStreams creates the streams, moves the leaders into place, and returns the time of the move.
+// setupStreams creates the streams and moves their leaders into place. It returns a round with the time of
+// the leader transfer. If either phase times out, the transfer counts as unfinished, the round has a warning,
+// and the error is nil.
 func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) {
 	js, err := rc.connect(witness)
 	if err != nil {
 		return measure.Round{}, err
 	}
-	rc.js, rc.publisher = js, jsload.NewPublisher(rc.layout, js)
-	sampler, start := rc.env.StartSampler(rc.pids()...), time.Now()
-	err = withRequestTimeout(ctx, rc.createStreams)
-	if err == nil && rc.leader == target {
-		err = rc.consume(ctx, &jsload.Consumers{}, 1, witness)
+	rc.js = js
+	rc.publisher = jsload.NewPublisher(rc.layout, js)
+
+	// The round covers the creation only if that fails.
+	sampler := rc.env.StartSampler(rc.pids()...)
+	start := time.Now()
+	if err := rc.createAssets(ctx); err != nil {
+		return failedSetupRound(start, sampler, err)
 	}
-	var took time.Duration
-	if err == nil {
-		sampler.Stop()
-		sampler, start = rc.env.StartSampler(rc.pids()...), time.Now()
-		err = withRequestTimeout(ctx, func(ctx context.Context) (err error) {
-			took, err = rc.moveLeaders(ctx)
-			return err
-		})
-	}
+	sampler.Stop()
+
+	sampler = rc.env.StartSampler(rc.pids()...)
+	start = time.Now()
+	var transferTime time.Duration
+	err = withRequestTimeout(ctx, func(ctx context.Context) (err error) {
+		transferTime, err = rc.moveLeaders(ctx)
+		return err
+	})
 	if err != nil {
-		took = time.Since(start)
+		return failedSetupRound(start, sampler, err)
 	}
-	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(took, err == nil))
+	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(transferTime, true))
 	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
-	switch {
-	case err == nil:
-		rc.initialTerms, _ = rc.terms(ctx) // without them, leaders_lost is not measured
-	case errors.Is(err, errRequestTimeout):
-		warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
-		round.Warnings, err = []string{warning}, nil
+	rc.initialTerms, _ = rc.terms(ctx) // without them, leaders_lost is not measured
+	return round, nil
+}
+
+// failedSetupRound stops sampler, and returns a round with an unfinished leader transfer. A timeout becomes
+// a warning of the round; any other err is returned.
+func failedSetupRound(start time.Time, sampler *sampling.Sampler, err error) (measure.Round, error) {
+	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(time.Since(start), false))
+	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
+	if !errors.Is(err, errRequestTimeout) {
+		return round, err
 	}
-	return round, err
+	// The warning already says that the request timed out, so Go's own text for that is cut off.
+	warning, _, _ := strings.Cut(err.Error(), ": "+context.DeadlineExceeded.Error())
+	round.Warnings = []string{warning}
+	return round, nil
+}
+
+// createAssets creates the streams and, if the target is to lead them, starts their consumers.
+func (rc *raftCluster) createAssets(ctx context.Context) error {
+	if err := withRequestTimeout(ctx, rc.createStreams); err != nil {
+		return err
+	}
+	if rc.leader != target {
+		return nil
+	}
+	const connections = 1
+	return rc.startConsumers(ctx, &jsload.Consumers{}, connections, witness)
 }
 
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
-// does not delay it.
+// does not delay the creation.
 func (rc *raftCluster) createStreams(ctx context.Context) error {
 	if _, err := rc.cluster.SetMetaLeader(ctx, witness); err != nil {
 		return err
@@ -79,14 +105,15 @@ func (rc *raftCluster) createStreams(ctx context.Context) error {
 	})
 }
 
-// eachStream calls fn for all streams, up to 64 at a time.
+// eachStream calls fn for all streams concurrently, and returns the first error.
 func (rc *raftCluster) eachStream(fn func(*jsload.Stream) error) error {
-	var all errgroup.Group
-	all.SetLimit(64)
+	const maxConcurrent = 64
+	var calls errgroup.Group
+	calls.SetLimit(maxConcurrent)
 	for _, s := range rc.layout.Streams {
-		all.Go(func() error { return fn(s) })
+		calls.Go(func() error { return fn(s) })
 	}
-	return all.Wait()
+	return calls.Wait()
 }
 
 // streamConfig returns the settings of s. An R1 stream is placed on the volume, by the tag of its server.

@@ -440,7 +440,8 @@ func tempDir(t *testing.T, parent string) string {
 	t.Cleanup(func() {
 		var err error
 		for end := time.Now().Add(timeout); time.Now().Before(end); {
-			if err = os.RemoveAll(dir); err == nil {
+			err = os.RemoveAll(dir)
+			if err == nil {
 				return
 			}
 		}
