@@ -19,21 +19,29 @@ import (
 //
 // It runs one stream, with the messages and the pull consumers of the workload's busiest group. Each
 // consumer reads the whole stream from its start. The servers inherit GOMEMLIMIT and GOGC.
+//
+// A round has these phases:
+//
+//	stream   | fill half | fill the rest | snapshot | baseline load | load during the catch-up |
+//	target   | running   | killed and wiped                         | rejoins and catches up   |
 type Catchup struct {
 	Workload   workload.Workload
-	StreamSize units.Size // when the server rejoins
-	// StartupTimeout limits the formation of the cluster; 0 is defaultStartupTimeout.
+	StreamSize units.Size // bytes in the stream when the server rejoins
+	// StartupTimeout limits the formation of the cluster; 0 means defaultStartupTimeout.
 	StartupTimeout time.Duration
 }
 
 const (
-	// The most load of a catch-up, so that a round fits a few CPUs.
-	maxCatchupRate, maxCatchupConsumers = 50_000, 200
+	// The load during a catch-up is capped, so that a round fits a few CPUs.
+	maxCatchupRate      = 50_000 // msg/s
+	maxCatchupConsumers = 200
 	// minCatchupTimeout is the timeout of a catch-up, unless the stream takes longer to fill.
 	minCatchupTimeout = 2 * time.Minute
-	// The load is measured for baselineTime before the server rejoins, after baselineWarmup.
-	baselineWarmup, baselineTime = 500 * time.Millisecond, 3 * time.Second
-	pullBatch                    = 100
+	// Before the server rejoins, the load is measured for baselineTime, after baselineWarmup.
+	baselineWarmup = 500 * time.Millisecond
+	baselineTime   = 3 * time.Second
+	// pullBatch is the number of messages in a consumer's pull request.
+	pullBatch = 100
 )
 
 // minFillRate is the slowest accepted prefill, in bytes/s. A cluster on two busy CPUs stores about
@@ -54,8 +62,11 @@ func (p *Catchup) group() workload.StreamGroup {
 	g := workload.StreamGroup{
 		Count: 1, Rate: min(busiest.Rate, maxCatchupRate), Size: busiest.Size, Replicas: testcluster.Size,
 	}
-	published := min(g.ByteRate()*(p.timeout()+requestTimeout).Seconds(), 1<<40)
-	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + units.Size(published)
+	// The limit covers the prefill, an eighth more as a margin, and all publishes until the timeout.
+	const maxPublishedBytes = 1 << 40
+	loadTime := p.timeout() + requestTimeout
+	publishedBytes := min(g.ByteRate()*loadTime.Seconds(), maxPublishedBytes)
+	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + units.Size(publishedBytes)
 	g.Config.Compression = busiest.Config.Compression
 	if count := min(busiest.ConsumerCount(), maxCatchupConsumers); count > 0 {
 		config := workload.ConsumerConfig{AckPolicy: busiest.Consumers[0].Config.AckPolicy}
@@ -64,11 +75,11 @@ func (p *Catchup) group() workload.StreamGroup {
 	return g
 }
 
-// spec returns the cluster to run. With sync always, the stream would take too long to fill.
+// spec returns the cluster to run. It drops sync always, with which the stream would take too long to fill.
 func (p *Catchup) spec() clusterSpec {
 	server := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
 	w := workload.Workload{Server: server, Streams: []workload.StreamGroup{p.group()}}
-	return clusterSpec{w, cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
+	return clusterSpec{Workload: w, startupTimeout: cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
 }
 
 // Info implements Probe.
@@ -90,21 +101,23 @@ func (p *Catchup) Info() Info {
 
 // Run implements Probe. It takes as long as the catch-up does, whatever env.Duration is.
 func (p *Catchup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	profiled := func(o *testcluster.Options) { o.Profiled = true }
-	run := func(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		c := &catchupRound{Catchup: p, raftCluster: rc, stream: rc.layout.Streams[0]}
-		c.monitor = startMemoryMonitor(ctx, rc.cluster, env.FreeMemory, cancel)
-		err := c.run(ctx)
-		c.monitor.stop()
-		if c.during == nil {
-			return c.rounds, err
-		}
-		c.monitor.addMeasurements(c.during)
-		return append(c.rounds, *c.during), err
+	enableProfiling := func(o *testcluster.Options) { o.Profiled = true }
+	return p.spec().withRunningCluster(ctx, env, witness, enableProfiling, p.measure)
+}
+
+// measure runs the catch-up on a cluster that the witness leads, while it monitors the servers' memory.
+func (p *Catchup) measure(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	c := &catchupRound{Catchup: p, raftCluster: rc, stream: rc.layout.Streams[0]}
+	c.monitor = startMemoryMonitor(ctx, rc.cluster, rc.env.FreeMemory, abort)
+	err := c.run(ctx)
+	c.monitor.stop()
+	if c.during == nil {
+		return c.before, err
 	}
-	return p.spec().withRaft(ctx, env, witness, profiled, run)
+	c.monitor.addMeasurements(c.during)
+	return append(c.before, *c.during), err
 }
 
 // The cost model of a round: each server needs the stream's size plus fitServerMemory, and it
@@ -125,7 +138,9 @@ func (p *Catchup) EstimatedTime() time.Duration {
 func (p *Catchup) Fit(limits Limits) string {
 	requested := p.StreamSize
 	for p.StreamSize > fitMinStreamSize && !p.fits(limits) {
-		p.StreamSize = max(fitMinStreamSize, (p.StreamSize*9/10)>>20<<20)
+		const mib = 1 << 20
+		smaller := p.StreamSize * 9 / 10
+		p.StreamSize = max(fitMinStreamSize, smaller/mib*mib) // in whole MiB
 	}
 	if p.StreamSize == requested {
 		return ""
@@ -137,7 +152,9 @@ func (p *Catchup) Fit(limits Limits) string {
 // fits reports whether the estimated space, memory and time of a round are within limits.
 func (p *Catchup) fits(limits Limits) bool {
 	info := p.Info()
+	fitsVolume := info.Footprint.Bytes <= limits.Volume
 	fitsMemory := limits.Memory == 0 || info.TotalMemory(limits.ServersInMemory) <= limits.Memory
 	fitsPeers := limits.PeerSpace == 0 || info.PeerFootprint.Bytes <= limits.PeerSpace
-	return info.Footprint.Bytes <= limits.Volume && fitsMemory && fitsPeers && p.EstimatedTime() <= limits.Time
+	fitsTime := p.EstimatedTime() <= limits.Time
+	return fitsVolume && fitsMemory && fitsPeers && fitsTime
 }

@@ -11,34 +11,43 @@ import (
 	"storebench/results/measure"
 )
 
-// addMeasurements adds each server's peak memory during the catch-up r, with its time series and breakdown.
+// addMeasurements adds to r, the round of the catch-up, each server's peak memory with its time series and
+// breakdown. It also adds the leader's peak route backlog. The monitor must have been stopped.
 func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
 	end := r.Start.Add(units.FromSeconds(r.Elapsed) + monitorInterval)
-	for i, s := range mon.servers {
-		window := slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
-			return sample.at.Before(r.Start) || sample.at.After(end)
-		})
-		peakOf := func(metric metrics.Metric, value func(memorySample) int64) measure.Measurement {
-			m := measure.Value(metric, float64(maxOf(window, value)))
-			m.Series = newSeries(s.samples, r.Start, value)
-			return m
-		}
-		resident := maxOf(window, memorySample.resident)
-		if resident == 0 {
+	for i, history := range mon.servers {
+		duringRound := history.between(r.Start, end)
+		peakResident := maxOf(duringRound, memorySample.resident)
+		if peakResident == 0 {
 			continue
 		}
-		peak := peakOf(metrics.CatchupMemory, memorySample.resident).Of(serverNames[i])
-		if peak.Parts = s.peakParts(resident); peak.Parts == nil {
+		memory := measure.Value(metrics.CatchupMemory, float64(peakResident)).Of(serverNames[i])
+		memory.Series = newSeries(history.samples, r.Start, memorySample.resident)
+		memory.Parts = history.peakParts(peakResident)
+		if memory.Parts == nil {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("no memory breakdown of %s: it returned no heap profile (%v)",
-				serverNames[i], s.profileErr))
+				serverNames[i], history.profileErr))
 		}
-		if r.Add(peak); i == witness {
-			r.Add(peakOf(metrics.CatchupRoutePending, func(sample memorySample) int64 { return sample.pending }))
+		r.Add(memory)
+
+		if i == witness {
+			peakPending := maxOf(duringRound, memorySample.routePending)
+			pending := measure.Value(metrics.CatchupRoutePending, float64(peakPending))
+			pending.Series = newSeries(history.samples, r.Start, memorySample.routePending)
+			r.Add(pending)
 		}
 	}
 }
 
-func (sample memorySample) resident() int64 { return sample.memory.Resident }
+// between returns the samples from start to end, inclusive.
+func (s memoryHistory) between(start, end time.Time) []memorySample {
+	return slices.DeleteFunc(slices.Clone(s.samples), func(sample memorySample) bool {
+		return sample.at.Before(start) || sample.at.After(end)
+	})
+}
+
+func (sample memorySample) resident() int64     { return sample.memory.Resident }
+func (sample memorySample) routePending() int64 { return sample.pending }
 
 // maxOf returns the largest value of any sample.
 func maxOf(samples []memorySample, value func(memorySample) int64) (peak int64) {
@@ -48,85 +57,97 @@ func maxOf(samples []memorySample, value func(memorySample) int64) (peak int64) 
 	return peak
 }
 
-// maxSeriesLen is the most points in a time series, which keeps the result file small.
+// maxSeriesLen is the max number of points in a time series, which keeps the result file small.
 const maxSeriesLen = 60
 
-// downsample reduces samples to equal intervals, keeping the maximum of each. An empty interval
-// repeats the previous one.
-func downsample(samples []memorySample, value func(memorySample) int64) (all []memorySample, interval time.Duration) {
+// downsample divides the time of samples, which must not be empty, into at most maxSeriesLen equal intervals.
+// It returns the sample with the largest value in each. An empty interval repeats the previous one.
+func downsample(
+	samples []memorySample, value func(memorySample) int64,
+) (peaks []memorySample, interval time.Duration) {
 	begin := samples[0].at
 	span := samples[len(samples)-1].at.Sub(begin) + monitorInterval
-	all = make([]memorySample, min(maxSeriesLen, span/monitorInterval))
-	interval = span / time.Duration(len(all))
+	count := int(min(maxSeriesLen, span/monitorInterval))
+	interval = span / time.Duration(count)
+
+	peaks = make([]memorySample, count)
 	for _, sample := range samples {
-		bucket := &all[min(len(all)-1, int(sample.at.Sub(begin)/interval))]
-		if bucket.at.IsZero() || value(sample) > value(*bucket) {
-			*bucket = sample
+		i := min(count-1, int(sample.at.Sub(begin)/interval))
+		if peaks[i].at.IsZero() || value(sample) > value(peaks[i]) {
+			peaks[i] = sample
 		}
 	}
-	for i := range all {
-		if all[i].at.IsZero() {
-			all[i] = all[i-1] // interval 0 always holds the first sample
+	for i := range peaks {
+		if peaks[i].at.IsZero() {
+			peaks[i] = peaks[i-1] // interval 0 always holds the first sample
 		}
 	}
-	return all, interval
+	return peaks, interval
 }
 
 // newSeries returns the time series of value. It includes the samples before start as a baseline.
 func newSeries(samples []memorySample, start time.Time, value func(memorySample) int64) *measure.Series {
-	all, interval := downsample(samples, value)
-	s := &measure.Series{Interval: interval.Seconds(), Before: max(0, start.Sub(samples[0].at).Seconds())}
-	for _, sample := range all {
-		s.Values = append(s.Values, float64(value(sample)))
+	peaks, interval := downsample(samples, value)
+	baselineSeconds := max(0, start.Sub(samples[0].at).Seconds())
+	series := &measure.Series{Interval: interval.Seconds(), Before: baselineSeconds}
+	for _, sample := range peaks {
+		series.Values = append(series.Values, float64(value(sample)))
 	}
-	return s
+	return series
 }
 
 // minSeriesFraction is the fraction of the peak that a part must reach to get a time series.
 const minSeriesFraction = 0.05
 
-// peakParts breaks a server's peak memory down by the heap profile nearest to the peak.
-func (s memoryHistory) peakParts(peak int64) (all []measure.Part) {
+// peakParts breaks a server's peak memory down by the heap profile that was taken at the highest memory use.
+// It returns nil if there is no profile.
+func (s memoryHistory) peakParts(peak int64) []measure.Part {
 	if len(s.profiles) == 0 {
 		return nil
 	}
-	nearest := slices.MaxFunc(s.profiles, func(a, b heapSample) int {
+	nearestToPeak := slices.MaxFunc(s.profiles, func(a, b heapSample) int {
 		return cmp.Compare(a.memory.Resident, b.memory.Resident)
 	})
-	byPart := s.partSeries()
-	for _, part := range nearest.parts(peak) {
+	seriesByPart := s.partSeries()
+	var parts []measure.Part
+	for _, part := range nearestToPeak.parts(peak) {
 		p := measure.Part{Name: part.name, Description: part.description, Fix: part.advice, Bytes: float64(part.bytes)}
-		if values := byPart[part.name]; len(values) > 0 && slices.Max(values) >= minSeriesFraction*float64(peak) {
-			p.Values = values
+		series := seriesByPart[part.name]
+		if len(series) > 0 && slices.Max(series) >= minSeriesFraction*float64(peak) {
+			p.Values = series
 		}
-		all = append(all, p)
+		parts = append(parts, p)
 	}
-	return all
+	return parts
 }
 
-// partSeries returns a time series for each part, by name. Each point uses the latest profile taken
-// by then, or else the first.
+// partSeries returns a time series of the bytes of each part, by name.
 func (s memoryHistory) partSeries() map[string][]float64 {
-	all, _ := downsample(s.samples, memorySample.resident)
+	points, _ := downsample(s.samples, memorySample.resident)
 	byPart := map[string][]float64{}
-	for i, sample := range all {
+	for i, sample := range points {
 		if sample.resident() == 0 {
 			continue // the server was down
 		}
-		last := s.profiles[0]
-		for _, p := range s.profiles {
-			if !p.at.After(sample.at) {
-				last = p
-			}
-		}
-		for _, part := range last.parts(sample.resident()) {
+		for _, part := range s.profileAt(sample.at).parts(sample.resident()) {
 			if byPart[part.name] == nil {
-				byPart[part.name] = make([]float64, len(all))
+				byPart[part.name] = make([]float64, len(points))
 			}
 			byPart[part.name][i] = float64(max(0, part.bytes))
 		}
 	}
 	return byPart
+}
+
+// profileAt returns the latest profile that was taken by t, or else the first. There must be a profile.
+func (s memoryHistory) profileAt(t time.Time) heapSample {
+	latest := s.profiles[0]
+	for _, p := range s.profiles {
+		if !p.at.After(t) {
+			latest = p
+		}
+	}
+	return latest
 }
 
 // memoryPart is one component of a server's resident memory.
@@ -150,24 +171,28 @@ var nonHeapParts = map[string]memoryPart{
 	"outside":   {name: "outside", description: "Not in the heap profile", advice: gcAdvice},
 }
 
-// parts splits resident into the profile's factors and the memory outside it, largest first.
+// parts splits the resident bytes into the profile's factors and the memory outside the profile, largest first.
 func (s heapSample) parts(resident int64) []memoryPart {
-	var all []memoryPart
+	var parts []memoryPart
 	for _, f := range s.profile.Factors {
-		all = append(all, memoryPart{f.Name, f.Title, f.Advice, f.Bytes})
+		parts = append(parts, memoryPart{name: f.Name, description: f.Title, advice: f.Advice, bytes: f.Bytes})
 	}
 	if s.profile.UnknownBytes > 0 {
-		all = append(all, memoryPart{"unknown", "Unclassified heap allocations", "", s.profile.UnknownBytes})
+		parts = append(parts, memoryPart{
+			name: "unknown", description: "Unclassified heap allocations", bytes: s.profile.UnknownBytes,
+		})
 	}
-	for _, p := range s.profile.Resident(resident, s.stats)[1:] { // the first entry is the profile itself
+	outsideProfile := s.profile.Resident(resident, s.stats)[1:] // the first entry is the profile itself
+	for _, p := range outsideProfile {
 		part := nonHeapParts[p.Name]
 		part.bytes = p.Bytes
-		if p.Name == "rest" {
-			part.bytes -= s.memory.Files
-			all = append(all, memoryPart{"program", "Binary code and constants", "", s.memory.Files})
+		if p.Name == "rest" { // the mapped binary is a known share of the rest
+			program := memoryPart{name: "program", description: "Binary code and constants", bytes: s.memory.Files}
+			parts = append(parts, program)
+			part.bytes -= program.bytes
 		}
-		all = append(all, part)
+		parts = append(parts, part)
 	}
-	slices.SortStableFunc(all, func(a, b memoryPart) int { return cmp.Compare(b.bytes, a.bytes) })
-	return all
+	slices.SortStableFunc(parts, func(a, b memoryPart) int { return cmp.Compare(b.bytes, a.bytes) })
+	return parts
 }

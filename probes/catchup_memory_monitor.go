@@ -14,12 +14,15 @@ import (
 )
 
 const (
+	// monitorInterval is the time between samples of the servers' memory.
 	monitorInterval = 250 * time.Millisecond
-	// A heap profile is taken whenever a server's memory has changed by both this ratio and this
-	// many bytes. That yields few profiles, with one near the peak.
-	profileRatio, profileStep = 1.1, 8 << 20
-	// The round stops if free memory falls below this size or this fraction of its initial value.
-	minFreeBytes, minFreeFraction = 256 << 20, 0.1
+	// A heap profile is taken whenever a server's memory has changed by both profileRatio and
+	// profileStep bytes. That yields few profiles, with one near the peak.
+	profileRatio = 1.1
+	profileStep  = 8 << 20
+	// The round stops if free memory falls below minFreeBytes, or below minFreeFraction of its initial value.
+	minFreeBytes    = 256 << 20
+	minFreeFraction = 0.1
 )
 
 // serverNames are the roles of the servers in a catch-up.
@@ -29,8 +32,8 @@ var serverNames = [testcluster.Size]string{target: "behind", witness: "leader", 
 // the machine runs low on memory.
 type memoryMonitor struct {
 	cluster *testcluster.Cluster
-	free    func() int64
-	minFree int64
+	free    func() int64 // see Env.FreeMemory
+	minFree int64        // bytes
 	cancel  context.CancelFunc
 	done    chan struct{}
 
@@ -42,14 +45,14 @@ type memoryMonitor struct {
 type memoryHistory struct {
 	samples    []memorySample
 	profiles   []heapSample
-	profileErr error // why the last failed profile failed
+	profileErr error // of the most recent profile that failed
 }
 
 // memorySample is one reading of a server's memory.
 type memorySample struct {
 	at      time.Time
 	memory  testcluster.Memory
-	pending int64 // bytes queued for the server that catches up; leader only
+	pending int64 // bytes queued for the target; set only for the leader
 }
 
 // heapSample is a heap profile with the server's memory at that time.
@@ -60,35 +63,38 @@ type heapSample struct {
 	stats   *heap.Stats // nil if unavailable
 }
 
-// startMemoryMonitor calls stop if free, which may be nil, reports too little memory. Sampling and
-// profiling are off until their flags are set.
+// startMemoryMonitor starts a monitor, which calls abortRound if free reports too little memory. free may be nil.
+// Sampling and profiling are off until the caller sets their flags.
 func startMemoryMonitor(
-	ctx context.Context, cluster *testcluster.Cluster, free func() int64, stop context.CancelCauseFunc,
+	ctx context.Context, cluster *testcluster.Cluster, free func() int64, abortRound context.CancelCauseFunc,
 ) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
 	mon := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
 	if free != nil {
 		mon.minFree = max(minFreeBytes, int64(minFreeFraction*float64(free())))
 	}
-	go func() {
-		defer close(mon.done)
-		tick := time.NewTicker(monitorInterval)
-		defer tick.Stop()
-		for ctx.Err() == nil {
-			if err := mon.checkFreeMemory(); err != nil {
-				stop(err)
-				return
-			}
-			if mon.sampling.Load() {
-				mon.sample(ctx)
-			}
-			select {
-			case <-ctx.Done():
-			case <-tick.C:
-			}
-		}
-	}()
+	go mon.run(ctx, abortRound)
 	return mon
+}
+
+// run is the monitor's goroutine. It returns when ctx is done or memory is low.
+func (mon *memoryMonitor) run(ctx context.Context, abortRound context.CancelCauseFunc) {
+	defer close(mon.done)
+	tick := time.NewTicker(monitorInterval)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		if err := mon.checkFreeMemory(); err != nil {
+			abortRound(err)
+			return
+		}
+		if mon.sampling.Load() {
+			mon.sample(ctx)
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+	}
 }
 
 // checkFreeMemory returns an error if the machine's free memory is below minFree.
@@ -100,41 +106,46 @@ func (mon *memoryMonitor) checkFreeMemory() error {
 	if free == 0 || free >= mon.minFree { // 0 means unknown
 		return nil
 	}
-	all := int64(0)
+	var used int64
 	for _, n := range mon.cluster.Nodes() {
-		all += n.Memory().Resident
+		used += n.Memory().Resident
 	}
 	return fmt.Errorf("stopped before the machine ran out of memory: %s is left, and the three servers use %s; "+
-		"lower --stored or --consumers", units.Size(free).Human(), units.Size(all).Human())
+		"lower --stored or --consumers", units.Size(free).Human(), units.Size(used).Human())
 }
 
-func (mon *memoryMonitor) stop() { mon.cancel(); <-mon.done }
+// stop ends the monitor and waits for its goroutine.
+func (mon *memoryMonitor) stop() {
+	mon.cancel()
+	<-mon.done
+}
 
 // sample records the memory of each server, and profiles those whose memory has changed.
 func (mon *memoryMonitor) sample(ctx context.Context) {
-	var all sync.WaitGroup
+	var servers sync.WaitGroup
 	for i, n := range mon.cluster.Nodes() {
-		all.Go(func() {
-			s, now := &mon.servers[i], memorySample{at: time.Now(), memory: n.Memory()}
+		servers.Go(func() {
+			now := memorySample{at: time.Now(), memory: n.Memory()}
 			if i == witness {
 				now.pending = mon.routePending(ctx)
 			}
-			s.samples = append(s.samples, now)
-			if mon.profiling.Load() && s.needsProfile(now.memory.Resident) {
-				s.takeProfile(ctx, n, now)
+			history := &mon.servers[i]
+			history.samples = append(history.samples, now)
+			if mon.profiling.Load() && history.needsProfile(now.memory.Resident) {
+				history.takeProfile(ctx, n, now)
 			}
 		})
 	}
-	all.Wait()
+	servers.Wait()
 }
 
-// routePending returns the bytes that the leader has queued for the server that catches up, or 0 if
-// it does not answer in time.
+// routePending returns the bytes that the leader has queued for the target, or 0 if the leader does
+// not answer in time.
 func (mon *memoryMonitor) routePending(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*monitorInterval)
 	defer cancel()
-	bytes, _ := mon.cluster.Node(witness).PendingBytes(ctx, mon.cluster.Node(target))
-	return bytes
+	pending, _ := mon.cluster.Node(witness).PendingBytes(ctx, mon.cluster.Node(target))
+	return pending
 }
 
 // needsProfile reports whether the resident bytes have changed enough since the last heap profile.
@@ -143,8 +154,10 @@ func (s *memoryHistory) needsProfile(resident int64) bool {
 	if len(s.profiles) > 0 {
 		last = s.profiles[len(s.profiles)-1].memory.Resident
 	}
-	lo, hi := min(last, resident), max(last, resident)
-	return resident > 0 && hi >= lo+profileStep && float64(hi) >= profileRatio*float64(lo)
+	low, high := min(last, resident), max(last, resident)
+	changedEnough := high >= low+profileStep && float64(high) >= profileRatio*float64(low)
+	running := resident > 0
+	return running && changedEnough
 }
 
 // takeProfile appends a heap profile of n to s.profiles, or sets s.profileErr.
@@ -160,6 +173,7 @@ func (s *memoryHistory) takeProfile(ctx context.Context, n *testcluster.Node, no
 		return
 	}
 	p := heapSample{at: now.at, memory: now.memory, profile: profile}
+	// Only the text format has the runtime's MemStats.
 	if text, err := n.HeapProfile(ctx, true); err == nil {
 		if stats, found := heap.ReadStats(bytes.NewReader(text)); found {
 			p.stats = &stats

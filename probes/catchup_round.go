@@ -28,20 +28,23 @@ type catchupRound struct {
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
 
-	rounds   measure.Rounds // before the catch-up
-	during   *measure.Round // from the restart until the server was current or timed out; nil until then
-	timedOut bool
+	before   measure.Rounds // the baseline, while the target is down
+	during   *measure.Round // from the restart until the target was current or timed out; nil until then
+	timedOut bool           // the target did not catch up in time
 }
 
-// run fills the stream, wiping the server on the volume halfway, and then lets it catch up under load.
+// run fills the stream, wiping the target halfway, and then lets the target catch up under load.
 func (c *catchupRound) run(ctx context.Context) error {
-	half := func(ctx context.Context) error { return c.fill(ctx, int64(c.StreamSize)/2) }
-	consume := func(ctx context.Context) error {
-		return c.consume(ctx, &jsload.Consumers{PullBatch: pullBatch, Unfiltered: true}, 64, witness, bystander)
+	steps := []func(context.Context) error{
+		c.fillHalf,
+		c.wipeTarget,
+		c.fillHalf,
+		c.compactLogs,
+		c.startReaders,
+		c.measureBaseline,
+		c.measureCatchup,
 	}
-	for _, step := range []func(context.Context) error{
-		half, c.wipeTarget, half, c.compactLogs, consume, c.measureBefore, c.measureCatchup,
-	} {
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -50,37 +53,63 @@ func (c *catchupRound) run(ctx context.Context) error {
 	return c.recordMissing(ctx)
 }
 
-// fill publishes the given number of bytes as fast as possible.
-func (c *catchupRound) fill(ctx context.Context, bytes int64) error {
+// startReaders starts the consumers, each of which reads the whole stream, on the two servers that are running.
+func (c *catchupRound) startReaders(ctx context.Context) error {
+	const maxConnections = 64
+	consumers := &jsload.Consumers{PullBatch: pullBatch, Unfiltered: true}
+	return c.startConsumers(ctx, consumers, maxConnections, witness, bystander)
+}
+
+// fillHalf publishes half of StreamSize as fast as possible, and waits for the acks.
+func (c *catchupRound) fillHalf(ctx context.Context) error {
 	timeout := c.fillTimeout()
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v; lower --stored", timeout))
 	defer cancel()
-	const maxPendingMessages, maxPendingBytes = 4096, 16 << 20 // each pending message holds its payload
-	maxPending := min(maxPendingMessages, max(2, maxPendingBytes/int(c.stream.Group.Size)))
+	maxPending := maxPendingPublishes(c.stream.Group.Size)
 	js, err := jetstream.New(c.js.Conn(), jetstream.WithPublishAsyncMaxPending(maxPending))
 	if err != nil {
 		return err
 	}
+
 	acks := make(chan jetstream.PubAckFuture, maxPending)
-	failed := make(chan error, 1)
-	go func() { failed <- c.awaitAcks(ctx, acks) }()
-	for range max(1, bytes/recordBytes(c.stream.Subject(0), c.stream.Group.Size)) {
-		var ack jetstream.PubAckFuture
-		ack, err = js.PublishMsgAsync(c.publisher.Message(c.stream, 0), jetstream.WithStallWait(timeout))
+	ackErr := make(chan error, 1)
+	go func() { ackErr <- c.awaitAcks(ctx, acks) }()
+	bytes := int64(c.StreamSize) / 2
+	messages := max(1, bytes/recordBytes(c.stream.Subject(0), c.stream.Group.Size))
+	publishErr := c.publishAsync(ctx, js, messages, acks)
+	close(acks)
+	if err := errors.Join(publishErr, <-ackErr); err != nil {
+		return fmt.Errorf("fill the stream: %w", err)
+	}
+	return nil
+}
+
+// maxPendingPublishes returns how many messages of a size may await their acks during the fill. It limits
+// their bytes too, because each pending message holds its payload.
+func maxPendingPublishes(size units.Size) int {
+	const (
+		minMessages = 2
+		maxMessages = 4096
+		maxBytes    = 16 << 20
+	)
+	messages := max(minMessages, maxBytes/int(size))
+	return min(messages, maxMessages)
+}
+
+// publishAsync publishes a number of messages without waiting, and sends their future acks to acks.
+func (c *catchupRound) publishAsync(
+	ctx context.Context, js jetstream.JetStream, messages int64, acks chan<- jetstream.PubAckFuture,
+) error {
+	for range messages {
+		ack, err := js.PublishMsgAsync(c.publisher.Message(c.stream, 0), jetstream.WithStallWait(c.fillTimeout()))
 		if err != nil {
-			break
+			return err
 		}
 		select {
 		case acks <- ack:
-			continue
 		case <-ctx.Done():
-			err = context.Cause(ctx)
+			return context.Cause(ctx)
 		}
-		break
-	}
-	close(acks)
-	if err = errors.Join(err, <-failed); err != nil {
-		return fmt.Errorf("fill the stream: %w", err)
 	}
 	return nil
 }
@@ -92,8 +121,8 @@ func (c *catchupRound) awaitAcks(ctx context.Context, acks <-chan jetstream.PubA
 			continue
 		}
 		select {
-		case ok := <-ack.Ok():
-			c.recordAck(ok.Sequence)
+		case reply := <-ack.Ok():
+			c.recordAck(reply.Sequence)
 		case err = <-ack.Err():
 		case <-ctx.Done():
 			err = context.Cause(ctx)
@@ -114,7 +143,7 @@ func (c *catchupRound) recordAck(sequence uint64) {
 
 // wipeTarget kills the server on the volume and empties its store.
 func (c *catchupRound) wipeTarget(ctx context.Context) error {
-	c.savedPeak = c.peakMemory()
+	c.savedPeakMemory = c.peakMemory()
 	if err := c.cluster.Node(target).Kill(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
@@ -125,7 +154,7 @@ func (c *catchupRound) wipeTarget(ctx context.Context) error {
 }
 
 // compactLogs makes the other servers snapshot the stream, so that their Raft logs no longer hold
-// the missed messages. An external nats-server cannot be asked to, but does so every 8 MB.
+// the missed messages. An external nats-server takes no such command, but snapshots every 8 MB by itself.
 func (c *catchupRound) compactLogs(ctx context.Context) error {
 	snapshot := natsfs.NodeCommand{
 		Op: natsfs.CommandStreamSnapshot, Account: testcluster.Account, Stream: c.stream.Name,
@@ -140,17 +169,19 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 	return nil
 }
 
-// measureBefore measures publishing while the server is down.
-func (c *catchupRound) measureBefore(ctx context.Context) error {
+// measureBaseline measures the ack latency while the target is down.
+func (c *catchupRound) measureBaseline(ctx context.Context) error {
 	c.monitor.sampling.Store(true)
-	sampler, start := c.env.StartSampler(c.pids()...), time.Now().Add(baselineWarmup)
+	sampler := c.env.StartSampler(c.pids()...)
+	start := time.Now().Add(baselineWarmup)
 	out, err := load.Run(ctx, c.openLoop(0, baselineWarmup, baselineTime), c.publishOne)
 	stats := sampler.Stop()
-	if err == nil {
-		acks := measure.Latency(metrics.PublishAckBeforeCatchup, out.Response)
-		c.rounds = append(c.rounds, measure.NewRound(start, out.Elapsed, stats, acks))
+	if err != nil {
+		return err
 	}
-	return err
+	acks := measure.Latency(metrics.PublishAckBeforeCatchup, out.Response)
+	c.before = append(c.before, measure.NewRound(start, out.Elapsed, stats, acks))
+	return nil
 }
 
 // publishOne publishes a message and records its sequence.
@@ -167,14 +198,17 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 	return nil
 }
 
-// measureCatchup restarts the server and measures until it is current or times out.
+// measureCatchup restarts the target, and measures under load until the target is current or times out. It
+// stores the round in c.during.
 func (c *catchupRound) measureCatchup(ctx context.Context) error {
-	leader, err := c.cluster.Node(witness).Stream(ctx, c.stream.Name)
+	leader := c.cluster.Node(witness)
+	missed, err := leader.Stream(ctx, c.stream.Name)
 	if err != nil {
 		return err
 	}
 	sampler := c.env.StartSampler(c.pids()...)
-	consumedBefore, readBefore := c.consumers.Delivered.Load(), c.cluster.Node(witness).ReadBytes(ctx)
+	deliveredBefore := c.consumers.Delivered.Load()
+	leaderReadBefore := leader.ReadBytes(ctx)
 	start := time.Now()
 	c.monitor.profiling.Store(true)
 	if err := c.cluster.Node(target).Rejoin(); err != nil {
@@ -182,33 +216,24 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	}
 	sampler.AddProcess(c.pids()[target])
 
-	loadCtx, stop := context.WithCancel(ctx)
-	defer stop()
-	published := make(chan load.Outcome, 1)
-	go func() {
-		out, _ := load.Run(loadCtx, c.openLoop(0, 0, c.timeout()+requestTimeout), c.publishOne) // stop cancels it
-		published <- out
-	}()
-	state, err := c.awaitCurrent(ctx)
+	stopPublishing := c.startPublishing(ctx)
+	received, err := c.awaitCurrent(ctx)
 	elapsed := time.Since(start)
-	readAfter := c.cluster.Node(witness).ReadBytes(ctx)
-	consumed := float64(c.consumers.Delivered.Load()-consumedBefore) / elapsed.Seconds()
-	stop()
-	out := <-published
+	leaderReadAfter := leader.ReadBytes(ctx)
+	delivered := c.consumers.Delivered.Load() - deliveredBefore
+	published := stopPublishing()
 
-	speed := float64(state.Bytes) / elapsed.Seconds()
+	speed := float64(received.Bytes) / elapsed.Seconds()
 	c.during = new(measure.NewRound(start, elapsed, sampler.Stop(),
-		measure.Latency(metrics.CatchupTime, singleOp(elapsed, err == nil)), measure.Value(metrics.CatchupSpeed, speed),
-		measure.Latency(metrics.CatchupPublishAck, out.Response), measure.Value(metrics.CatchupDeliveryRate, consumed)))
+		measure.Latency(metrics.CatchupTime, singleOp(elapsed, err == nil)),
+		measure.Value(metrics.CatchupSpeed, speed),
+		measure.Latency(metrics.CatchupPublishAck, published.Response),
+		measure.Value(metrics.CatchupDeliveryRate, float64(delivered)/elapsed.Seconds())))
 	c.during.Add(c.leaderLosses(ctx, metrics.CatchupLeadersLost)...)
 	c.recordErrors()
-	if readBefore != 0 && readAfter != 0 && state.Bytes > 0 {
-		// The difference is about 0, and may be negative, if all was served from memory.
-		read := max(0, readAfter-readBefore)
-		c.during.Add(measure.Value(metrics.CatchupReadAmplification, float64(read)/float64(state.Bytes)))
-	}
+	c.recordReadAmplification(leaderReadBefore, leaderReadAfter, received.Bytes)
 	if err != nil {
-		c.during.Warnings = append(c.during.Warnings, describeProgress(state.Bytes, leader.Bytes, speed))
+		c.during.Warnings = append(c.during.Warnings, describeProgress(received.Bytes, missed.Bytes, speed))
 	}
 	if errors.Is(err, errCatchupTimeout) {
 		c.timedOut = true
@@ -217,18 +242,50 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	return err
 }
 
+// startPublishing starts an open loop that outlasts any catch-up. stop ends it and returns its outcome.
+func (c *catchupRound) startPublishing(ctx context.Context) (stop func() load.Outcome) {
+	ctx, cancel := context.WithCancel(ctx)
+	outcome := make(chan load.Outcome, 1)
+	go func() {
+		const (
+			group  = 0
+			warmup = 0
+		)
+		config := c.openLoop(group, warmup, c.timeout()+requestTimeout)
+		out, _ := load.Run(ctx, config, c.publishOne) // the error is the cancellation
+		outcome <- out
+	}()
+	return func() load.Outcome {
+		cancel()
+		return <-outcome
+	}
+}
+
+// recordReadAmplification records how many bytes the leader read for each byte that the target received.
+// readBefore and readAfter are the leader's cumulative counts, which are 0 if unknown.
+func (c *catchupRound) recordReadAmplification(readBefore, readAfter int64, received uint64) {
+	if readBefore == 0 || readAfter == 0 || received == 0 {
+		return
+	}
+	// The difference is about 0, and may be negative, if the leader served everything from memory.
+	read := max(0, readAfter-readBefore)
+	c.during.Add(measure.Value(metrics.CatchupReadAmplification, float64(read)/float64(received)))
+}
+
 // describeProgress describes a catch-up that was stopped. speed is in bytes per second.
 func describeProgress(received, missed uint64, speed float64) string {
 	text := fmt.Sprintf("received %s of %s before the catch-up was stopped",
 		units.Size(received).Human(), units.Size(missed).Human())
-	if left := float64(missed - min(missed, received)); speed > 0 && left > 0 {
-		text += fmt.Sprintf("; the rest would take %v at that rate", units.FromSeconds(left/speed).Round(time.Second))
+	remainingBytes := float64(clampedSub(missed, received))
+	if speed > 0 && remainingBytes > 0 {
+		remainingTime := units.FromSeconds(remainingBytes / speed).Round(time.Second)
+		text += fmt.Sprintf("; the rest would take %v at that rate", remainingTime)
 	}
 	return text
 }
 
-// recordErrors counts the log lines about a failed catch-up, most of which make it start over. If there are
-// any, they become the log of the round.
+// recordErrors counts the log lines about a failed catch-up. After most such failures, the catch-up starts over.
+// If there are any such lines, they become the log of the round.
 func (c *catchupRound) recordErrors() {
 	lines := slices.DeleteFunc(c.logLines(c.during.Start), func(l serverLine) bool {
 		return l.Kind != serverlog.CatchupFailed && l.Kind != serverlog.RaftCatchupFailed
@@ -242,54 +299,65 @@ var errCatchupTimeout = errors.New("catch-up timed out")
 // pollInterval is the time between requests for a server's stream state.
 const pollInterval = 50 * time.Millisecond
 
-// awaitCurrent waits until the server holds what the leader held just before, and returns its last
-// known state.
-func (c *catchupRound) awaitCurrent(ctx context.Context) (state testcluster.StreamState, err error) {
+// awaitCurrent waits until the target holds every message that the leader held just before. It returns the
+// target's last known state, also with an error.
+func (c *catchupRound) awaitCurrent(ctx context.Context) (testcluster.StreamState, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout(), errCatchupTimeout)
 	defer cancel()
+	var lastKnown testcluster.StreamState
 	for {
-		leader, err := c.cluster.Node(witness).Stream(ctx, c.stream.Name)
-		if err == nil {
-			var now testcluster.StreamState
-			if now, err = c.cluster.Node(target).Stream(ctx, c.stream.Name); err == nil {
-				state = now
+		// A server that does not answer is asked again.
+		if leaderState, targetState, err := c.streamStates(ctx); err == nil {
+			lastKnown = targetState
+			reachedLeader := leaderState.Last > 0 && targetState.Last >= leaderState.Last
+			if reachedLeader && missingMessages(targetState, leaderState.Last) == 0 {
+				return targetState, nil
 			}
 		}
-		reachedLeader := leader.Last > 0 && state.Last >= leader.Last
-		if err == nil && reachedLeader && missingMessages(state, leader.Last) == 0 {
-			return state, nil
-		}
-		if died := c.checkAlive(ctx); died != nil {
-			return state, died
+		if err := c.checkAlive(ctx); err != nil {
+			return lastKnown, err
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return state, err
+			return lastKnown, err
 		}
 	}
 }
 
-// missingMessages counts the sequences from 1 to last that s lacks. The probe deletes none.
+// streamStates returns the state of the stream on the leader, and then on the target.
+func (c *catchupRound) streamStates(ctx context.Context) (leaderState, targetState testcluster.StreamState, err error) {
+	leaderState, err = c.cluster.Node(witness).Stream(ctx, c.stream.Name)
+	if err == nil {
+		targetState, err = c.cluster.Node(target).Stream(ctx, c.stream.Name)
+	}
+	return leaderState, targetState, err
+}
+
+// missingMessages counts the sequences from 1 to last that s lacks. The probe deletes no messages, so every
+// absent sequence is missing.
 func missingMessages(s testcluster.StreamState, last uint64) uint64 {
 	if s.Messages == 0 {
 		return last
 	}
+	beforeFirst := s.First - 1
 	gaps := s.Last - s.First + 1 - s.Messages
-	return s.First - 1 + gaps + last - min(last, s.Last)
+	afterLast := clampedSub(last, s.Last)
+	return beforeFirst + gaps + afterLast
 }
 
-// recordMissing records the most acknowledged messages that any server lacks. It skips a server
-// whose catch-up timed out.
+// recordMissing records the largest number of acknowledged messages that any server lacks. It skips the target
+// if its catch-up timed out.
 func (c *catchupRound) recordMissing(ctx context.Context) error {
-	worst := uint64(0)
+	var maxMissing uint64
 	for i, n := range c.cluster.Nodes() {
-		if i != target || !c.timedOut {
-			worst = max(worst, c.awaitAcked(ctx, n))
+		if i == target && c.timedOut {
+			continue
 		}
+		maxMissing = max(maxMissing, c.awaitAcked(ctx, n))
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.during.Add(measure.Value(metrics.CatchupMissing, float64(worst)))
+	c.during.Add(measure.Value(metrics.CatchupMissing, float64(maxMissing)))
 	return nil
 }
 
@@ -298,11 +366,15 @@ func (c *catchupRound) recordMissing(ctx context.Context) error {
 func (c *catchupRound) awaitAcked(ctx context.Context, n *testcluster.Node) uint64 {
 	last := c.lastAcked.Load()
 	missing := last
-	for end := time.Now().Add(requestTimeout); ; {
+	deadline := time.Now().Add(requestTimeout)
+	for {
 		if state, err := n.Stream(ctx, c.stream.Name); err == nil {
 			missing = missingMessages(state, last)
 		}
-		if missing == 0 || time.Now().After(end) || sleep(ctx, pollInterval) != nil {
+		if missing == 0 || time.Now().After(deadline) {
+			return missing
+		}
+		if err := sleep(ctx, pollInterval); err != nil {
 			return missing
 		}
 	}
