@@ -198,6 +198,7 @@ func TestRateLimited(t *testing.T) {
 
 // A failure to start a server keeps its errno, which the engine uses to assign the cause.
 func TestErrorWrapsErrno(t *testing.T) {
+	t.Parallel() // the canary waits for the whole round
 	dir := filepath.Join(t.TempDir(), "gone")
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)

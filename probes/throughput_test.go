@@ -44,6 +44,7 @@ func TestThroughputCountsWarmupOfFirstFile(t *testing.T) {
 }
 
 func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
+	t.Parallel()
 	p := &Throughput{}
 	if change := p.Fit(Limits{}); change != "" {
 		t.Errorf("Fit() on a thick volume = %q, want no change", change)
@@ -98,6 +99,7 @@ func timeReads(t *testing.T, ring *fileRing, first, again time.Duration) (rate f
 }
 
 func TestReadsStartAtOldestFile(t *testing.T) {
+	t.Parallel()
 	ring := writeRing(t, &Throughput{ExtraFiles: 2}, 13) // replaces files 0 to 2
 	rate, names := timeReads(t, ring, 250*time.Millisecond, 0)
 	if want := []string{"block-3", "block-4", "block-5", "block-6"}; rate != 16 || !slices.Equal(names, want) {
@@ -106,6 +108,7 @@ func TestReadsStartAtOldestFile(t *testing.T) {
 }
 
 func TestRereadsOnlyLowerThroughput(t *testing.T) {
+	t.Parallel()
 	ring := writeRing(t, &Throughput{}, 4)
 	if rate, _ := timeReads(t, ring, 200*time.Millisecond, 25*time.Millisecond); rate != 20 {
 		t.Errorf("with a cache: %v files/s, want the 20 of the first pass", rate)
