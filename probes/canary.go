@@ -147,9 +147,9 @@ func (h *CanaryHandle) Pause(step Info) (resume func()) {
 	return func() { h.step.Store(nil) }
 }
 
-// NoteProgress notes that an operation of the step has completed, which delays the canary's next write just as
-// a device completion does. This lets a step that times its own fsyncs set Info.NeedsCanary. NoteProgress is
-// safe for concurrent use, and h may be nil.
+// NoteProgress notes that an operation of the step has completed, which delays the canary's next write just
+// as a device completion does. This lets a step that times its own fsyncs set Info.NeedsCanary. NoteProgress
+// is safe for concurrent use, and h may be nil.
 func (h *CanaryHandle) NoteProgress() {
 	if h != nil {
 		h.stepOps.Add(1)

@@ -217,7 +217,8 @@ func (h *CanaryHandle) updateOwnRequests(completed uint64) {
 }
 
 // meanGap returns the mean time between completions in an interval in which the device completed the given
-// number of requests, including the canary's own. The completion times are unknown, so it assumes even spacing.
+// number of requests, including the canary's own. The completion times are unknown, so it assumes even
+// spacing.
 func (h *CanaryHandle) meanGap(interval time.Duration, completed uint64) time.Duration {
 	if completed <= h.ownRequests {
 		return interval

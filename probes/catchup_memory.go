@@ -171,7 +171,8 @@ var nonHeapParts = map[string]memoryPart{
 	"outside":   {name: "outside", description: "Not in the heap profile", advice: gcAdvice},
 }
 
-// parts splits the resident bytes into the profile's factors and the memory outside the profile, largest first.
+// parts splits the resident bytes into the profile's factors and the memory outside the profile, largest
+// first.
 func (s heapSample) parts(resident int64) []memoryPart {
 	var parts []memoryPart
 	for _, f := range s.profile.Factors {

@@ -63,8 +63,8 @@ type heapSample struct {
 	stats   *heap.Stats // nil if unavailable
 }
 
-// startMemoryMonitor starts a monitor, which calls abortRound if free reports too little memory. free may be nil.
-// Sampling and profiling are off until the caller sets their flags.
+// startMemoryMonitor starts a monitor, which calls abortRound if free reports too little memory. free may be
+// nil. Sampling and profiling are off until the caller sets their flags.
 func startMemoryMonitor(
 	ctx context.Context, cluster *testcluster.Cluster, free func() int64, abortRound context.CancelCauseFunc,
 ) *memoryMonitor {

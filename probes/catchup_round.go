@@ -53,7 +53,8 @@ func (c *catchupRound) run(ctx context.Context) error {
 	return c.recordMissing(ctx)
 }
 
-// startReaders starts the consumers, each of which reads the whole stream, on the two servers that are running.
+// startReaders starts the consumers, each of which reads the whole stream, on the two servers that are
+// running.
 func (c *catchupRound) startReaders(ctx context.Context) error {
 	const maxConnections = 64
 	consumers := &jsload.Consumers{PullBatch: pullBatch, Unfiltered: true}
@@ -284,8 +285,8 @@ func describeProgress(received, missed uint64, speed float64) string {
 	return text
 }
 
-// recordErrors counts the log lines about a failed catch-up. After most such failures, the catch-up starts over.
-// If there are any such lines, they become the log of the round.
+// recordErrors counts the log lines about a failed catch-up. After most such failures, the catch-up starts
+// over. If there are any such lines, they become the log of the round.
 func (c *catchupRound) recordErrors() {
 	lines := slices.DeleteFunc(c.logLines(c.during.Start), func(l serverLine) bool {
 		return l.Kind != serverlog.CatchupFailed && l.Kind != serverlog.RaftCatchupFailed
@@ -344,8 +345,8 @@ func missingMessages(s testcluster.StreamState, last uint64) uint64 {
 	return beforeFirst + gaps + afterLast
 }
 
-// recordMissing records the largest number of acknowledged messages that any server lacks. It skips the target
-// if its catch-up timed out.
+// recordMissing records the largest number of acknowledged messages that any server lacks. It skips the
+// target if its catch-up timed out.
 func (c *catchupRound) recordMissing(ctx context.Context) error {
 	var maxMissing uint64
 	for i, n := range c.cluster.Nodes() {

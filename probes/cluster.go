@@ -184,8 +184,8 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 	return measure.Rounds{round}, monitorErr
 }
 
-// publishAtRate publishes to a group at its rate, for the round with its warm-up. For a group without a rate, it
-// returns an empty outcome.
+// publishAtRate publishes to a group at its rate, for the round with its warm-up. For a group without a rate,
+// it returns an empty outcome.
 func (rc *raftCluster) publishAtRate(ctx context.Context, group int) (load.Outcome, error) {
 	g := rc.spec.Streams[group]
 	if g.Rate == 0 {
@@ -200,8 +200,8 @@ func (rc *raftCluster) publishAtRate(ctx context.Context, group int) (load.Outco
 	})
 }
 
-// ackLatencies returns the ack latency of each group of w that published; outcomes is indexed by group. A group
-// with a low rate may have had no publish due in the round.
+// ackLatencies returns the ack latency of each group of w that published; outcomes is indexed by group. A
+// group with a low rate may have had no publish due in the round.
 func ackLatencies(w workload.Workload, outcomes []load.Outcome) []measure.Measurement {
 	var acks []measure.Measurement
 	for group, out := range outcomes {

@@ -38,9 +38,9 @@ func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
 	return jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
 }
 
-// startConsumers creates the layout's consumers, and starts c reading from them. It opens up to maxConnections,
-// which go to the given servers in turn. The clients run in this process, so their memory is not counted as a
-// server's. raftCluster.close stops them.
+// startConsumers creates the layout's consumers, and starts c reading from them. It opens up to
+// maxConnections, which go to the given servers in turn. The clients run in this process, so their memory is
+// not counted as a server's. raftCluster.close stops them.
 func (rc *raftCluster) startConsumers(
 	ctx context.Context, c *jsload.Consumers, maxConnections int, servers ...int,
 ) error {
@@ -59,7 +59,8 @@ func (rc *raftCluster) startConsumers(
 	return c.Start(ctx, rc.layout)
 }
 
-// publishWarnings returns the caveats for the result of a publish load. It resets the count of failed deletes.
+// publishWarnings returns the caveats for the result of a publish load. It resets the count of failed
+// deletes.
 func (rc *raftCluster) publishWarnings(out load.Outcome) (warnings []string) {
 	if rc.spec.WaitsForFsync() && rc.spec.Replicated() {
 		warnings = append(warnings, "the followers stored in memory; with three such volumes, "+

@@ -39,8 +39,8 @@ func (rc *raftCluster) awaitFormation(
 	return measure.Rounds{round}, nil
 }
 
-// diagnoseFormation returns the evidence that the volume kept the cluster from forming, or "" if there is none.
-// It may close the cluster.
+// diagnoseFormation returns the evidence that the volume kept the cluster from forming, or "" if there is
+// none. It may close the cluster.
 //
 // A slow target can keep all three servers from forming a cluster, because each of its vote requests deposes
 // the other servers. In that case, a control cluster on tmpfs has to show that the volume is the cause.
@@ -81,8 +81,8 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 // ErrVolume is wrapped in the error for a server crash that only the volume can explain.
 var ErrVolume = errors.New("only the server on the volume crashed, and the same servers form a cluster on tmpfs")
 
-// explainExit adds the cause to the error of a server's exit. It wraps ErrVolume if only the target crashed and a
-// control cluster forms on tmpfs; to try that, it closes the cluster.
+// explainExit adds the cause to the error of a server's exit. It wraps ErrVolume if only the target crashed
+// and a control cluster forms on tmpfs; to try that, it closes the cluster.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *testcluster.ExitError
 	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)

@@ -57,8 +57,8 @@ func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 	return byGroup, nil
 }
 
-// leaders is the fallback of terms for servers without /raftz. It returns no term numbers, and no leader for a
-// stream that does not answer.
+// leaders is the fallback of terms for servers without /raftz. It returns no term numbers, and no leader for
+// a stream that does not answer.
 func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 	meta, err := rc.cluster.Node(witness).MetaLeader(ctx)
 	if err != nil {

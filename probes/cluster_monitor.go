@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// embeddedMinLoggedPause is the shortest read loop pause that the embedded nats-server is configured to log.
+	// embeddedMinLoggedPause is the shortest read loop pause that the embedded nats-server is configured to
+	// log.
 	embeddedMinLoggedPause = 100 * time.Millisecond
 	// MinLoggedPause is the shortest read loop pause that an external nats-server logs (readLoopReport in its
 	// client.go).
@@ -134,8 +135,8 @@ func (t *lagTracker) update(targetGroups map[string]testcluster.Group) {
 	}
 }
 
-// sample records how far the target is behind the witness's groups. unacked is the largest number of publishes
-// to one stream that are waiting for the target, which shows the lag of a blocked leader.
+// sample records how far the target is behind the witness's groups. unacked is the largest number of
+// publishes to one stream that are waiting for the target, which shows the lag of a blocked leader.
 func (t *lagTracker) sample(witnessGroups map[string]testcluster.Group, unacked uint64) {
 	t.sampled = true
 	t.lag = max(t.lag, unacked)

@@ -46,12 +46,12 @@ type raftCluster struct {
 // clusterFunc measures a cluster that has its streams.
 type clusterFunc func(context.Context, *raftCluster) (measure.Rounds, error)
 
-// withRunningCluster forms a cluster, creates its streams, moves all leaders to one server, calls fn, and closes
-// the cluster. configure may change the servers' options. If leader is the target, the consumers start before the
-// leaders move; otherwise fn must start them.
+// withRunningCluster forms a cluster, creates its streams, moves all leaders to one server, calls fn, and
+// closes the cluster. configure may change the servers' options. If leader is the target, the consumers start
+// before the leaders move; otherwise fn must start them.
 //
-// It returns a round for the formation, a round for the leader transfer, and then the rounds of fn. If the volume
-// keeps the cluster from forming in time, that is a measurement, not an error.
+// It returns a round for the formation, a round for the leader transfer, and then the rounds of fn. If the
+// volume keeps the cluster from forming in time, that is a measurement, not an error.
 func (s clusterSpec) withRunningCluster(
 	ctx context.Context, env *Env, leader int, configure func(*testcluster.Options), fn clusterFunc,
 ) (measure.Rounds, error) {
@@ -176,8 +176,8 @@ func (rc *raftCluster) peakMemory() int64 {
 	return max(rc.savedPeakMemory, rc.cluster.Node(target).PeakMemory())
 }
 
-// close stops the clients and kills the servers. It returns ErrAborted if the target does not exit, since that
-// server has writes in flight. If a server on tmpfs does not exit, the cause is only CPU contention.
+// close stops the clients and kills the servers. It returns ErrAborted if the target does not exit, since
+// that server has writes in flight. If a server on tmpfs does not exit, the cause is only CPU contention.
 func (rc *raftCluster) close(ctx context.Context) error {
 	if rc.consumers != nil {
 		rc.consumers.Stop()

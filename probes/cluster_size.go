@@ -88,8 +88,8 @@ func (p *Cluster) closedLoopBytes() (bytes float64) {
 	return bytes
 }
 
-// The range of Cluster.MaxRatePublishes. Too few publishes overstate the rate: with 2, the rate was 20% higher
-// than without a limit (64 KiB messages, three runs each).
+// The range of Cluster.MaxRatePublishes. Too few publishes overstate the rate: with 2, the rate was 20%
+// higher than without a limit (64 KiB messages, three runs each).
 const (
 	leastMaxRatePublishes = 8
 	mostMaxRatePublishes  = 1 << 16
@@ -133,8 +133,9 @@ func (p *Cluster) Fit(limits Limits) string {
 	return strings.Join(caveats, "; ")
 }
 
-// shrinkToFit lowers p.Workload and p.MaxRatePublishes in steps of 10%, until the servers are within limits or
-// nothing is left to shrink. Each step shrinks the part that takes the most space. It returns the final scale.
+// shrinkToFit lowers p.Workload and p.MaxRatePublishes in steps of 10%, until the servers are within limits
+// or nothing is left to shrink. Each step shrinks the part that takes the most space. It returns the final
+// scale.
 func (p *Cluster) shrinkToFit(requested workload.Workload, scale clusterScale, limits Limits) clusterScale {
 	const (
 		step     = 0.9
@@ -208,8 +209,8 @@ func clusterCPUs(w workload.Workload, waitsForFsync bool) float64 {
 	})
 }
 
-// maxClusterKeys returns few enough keys for g that puts replace old values within about a second, but at least
-// one key for each consumer and each stream.
+// maxClusterKeys returns few enough keys for g that puts replace old values within about a second, but at
+// least one key for each consumer and each stream.
 func maxClusterKeys(g workload.StreamGroup) int {
 	history := max(1, g.Config.MaxMsgsPerSubject)
 	keysFilledPerSecond := int(g.Rate) / history

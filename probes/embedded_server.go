@@ -32,8 +32,8 @@ func startServer(ctx context.Context, s workload.Server, dir string, key natsfs.
 // maxServerWarnings limits the nats-server log lines in a round's warnings.
 const maxServerWarnings = 5
 
-// serverWarnings returns up to maxServerWarnings distinct warnings from the server's log. It ignores the first
-// skip lines, and abbreviates dir in paths.
+// serverWarnings returns up to maxServerWarnings distinct warnings from the server's log. It ignores the
+// first skip lines, and abbreviates dir in paths.
 func serverWarnings(server *natsfs.Server, skip int, dir string) (warnings []string) {
 	const separator = string(filepath.Separator)
 	lines := server.Warnings()

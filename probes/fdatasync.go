@@ -13,8 +13,8 @@ import (
 	"storebench/results/measure"
 )
 
-// Fdatasync appends to plain files, and times the fdatasync after each write. It runs no nats-server code, so it
-// can be compared with fio. With a Size of SmallWrite, it is the benchmark for etcd's write-ahead log
+// Fdatasync appends to plain files, and times the fdatasync after each write. It runs no nats-server code, so
+// it can be compared with fio. With a Size of SmallWrite, it is the benchmark for etcd's write-ahead log
 // (Olivi and Spreitzer, "Using fio to tell whether your storage is fast enough for etcd").
 type Fdatasync struct {
 	Size        units.Size // of each write

@@ -15,8 +15,8 @@ import (
 	"storebench/results/measure"
 )
 
-// Fsync stores messages in nats-server's filestore with sync always. Each message takes one pwrite and one fsync
-// of the last block (flushPendingMsgsLocked in filestore.go). The stores are not encrypted.
+// Fsync stores messages in nats-server's filestore with sync always. Each message takes one pwrite and one
+// fsync of the last block (flushPendingMsgsLocked in filestore.go). The stores are not encrypted.
 type Fsync struct {
 	Size        units.Size // of each message
 	Concurrency int        // writers, with one store each
@@ -160,8 +160,8 @@ func (p *Fsync) interval() time.Duration {
 }
 
 // timeFsyncCall returns the median latency, in seconds, of a few fsyncs of a new file. It excludes the append
-// before each fsync. Storing a message takes longer than a fast device's cache flush, so only the bare call can
-// reveal an fsync that returns without flushing.
+// before each fsync. Storing a message takes longer than a fast device's cache flush, so only the bare call
+// can reveal an fsync that returns without flushing.
 func timeFsyncCall(name string) (seconds float64, _ error) {
 	const (
 		maxCalls = 9

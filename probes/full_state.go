@@ -21,12 +21,12 @@ type WriteFullState struct {
 }
 
 // maxStateSubjects limits the setup time and the memory. It also keeps the CPU time to encode a state well
-// below 100 ms, so that a call of 100 ms is evidence against the volume. With this many subjects, the state file
-// has 2.2 MB.
+// below 100 ms, so that a call of 100 ms is evidence against the volume. With this many subjects, the state
+// file has 2.2 MB.
 const maxStateSubjects = 100_000
 
-// MostSubjects returns the largest number of subjects in any one stream of w. A stream's subjects are its keys,
-// or the subjects that its consumers filter on.
+// MostSubjects returns the largest number of subjects in any one stream of w. A stream's subjects are its
+// keys, or the subjects that its consumers filter on.
 func MostSubjects(w workload.Workload) (most int) {
 	for _, g := range w.Clone().Streams {
 		// Only the first stream of a group is laid out, since it has the largest share.
@@ -95,8 +95,8 @@ func (p *WriteFullState) Run(ctx context.Context, env *Env) (measure.Rounds, err
 	return rounds, err
 }
 
-// measureStateWrites writes state files back to back, with one goroutine per stream. Each call marks the state
-// dirty first, because a clean state is not written.
+// measureStateWrites writes state files back to back, with one goroutine per stream. Each call marks the
+// state dirty first, because a clean state is not written.
 func measureStateWrites(ctx context.Context, env *Env, s *storeSet) (measure.Rounds, error) {
 	sampler := env.StartSampler()
 	semaphoreWaits := s.semaphoreWaitsAfter(env.Warmup)

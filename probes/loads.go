@@ -70,8 +70,8 @@ func (env *Env) timeCalls(
 }
 
 // withLost adds the failed, missed and unfinished operations of a load to d, and returns d. d holds the
-// latencies of one part of each operation, such as its fsync. If an operation hung, d takes the load's stalls,
-// because only those include the hang.
+// latencies of one part of each operation, such as its fsync. If an operation hung, d takes the load's
+// stalls, because only those include the hang.
 func withLost(d *measure.Distribution, out load.Outcome) *measure.Distribution {
 	d.AddLost(out.Response)
 	if out.Unfinished > 0 {

@@ -75,8 +75,8 @@ type Info struct {
 // RunsCluster reports whether a round runs a real cluster.
 func (i Info) RunsCluster() bool { return i.ServerMemory > 0 }
 
-// TotalMemory returns the bytes of memory for a round and its servers. serversInMemory is the number of servers
-// whose stores are on tmpfs.
+// TotalMemory returns the bytes of memory for a round and its servers. serversInMemory is the number of
+// servers whose stores are on tmpfs.
 func (i Info) TotalMemory(serversInMemory int) int64 {
 	return i.Memory + i.ServerMemory + int64(serversInMemory)*i.PeerFootprint.Bytes
 }

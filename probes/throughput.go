@@ -20,8 +20,8 @@ import (
 )
 
 // Throughput writes files of the size of a message block and syncs each, to measure the disk rather than the
-// page cache. It then reads the files back, oldest first, because a cache below the file system is least likely
-// to hold those.
+// page cache. It then reads the files back, oldest first, because a cache below the file system is least
+// likely to hold those.
 type Throughput struct {
 	// Overwrite reuses the blocks of a few files, instead of truncating the files and allocating new blocks.
 	Overwrite bool
@@ -243,8 +243,8 @@ func (w *writeProgress) addFile(begin, end time.Duration) {
 	}
 }
 
-// sustainedRate returns the bytes/s synced in the second half of the round. The first half may only have filled
-// a cache.
+// sustainedRate returns the bytes/s synced in the second half of the round. The first half may only have
+// filled a cache.
 func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
 	if elapsed <= w.midTime { // the round ended early
 		return float64(w.synced) / elapsed.Seconds()
@@ -253,11 +253,11 @@ func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
 }
 
 // readThroughput returns the bytes/s at which a few readers load files from the volume, as streams load their
-// blocks. The readers take the files in order, for a quarter of the round's duration. After a timeout, the rate
-// covers what was read until then.
+// blocks. The readers take the files in order, for a quarter of the round's duration. After a timeout, the
+// rate covers what was read until then.
 //
-// A throttle may let a short burst pass, so the readers start over if the files run out early. A cache may serve
-// those later passes, so they are only allowed to lower the result.
+// A throttle may let a short burst pass, so the readers start over if the files run out early. A cache may
+// serve those later passes, so they are only allowed to lower the result.
 func readThroughput(
 	ctx context.Context, env *Env, paths []string, open func(string) (*os.File, error),
 ) (rate float64, err error) {
@@ -306,8 +306,9 @@ type fileReaders struct {
 	bytes   atomic.Int64 // read so far
 }
 
-// readUntil reads files in order, each at most once. After the deadline, a reader finishes its file and stops.
-// Files are always read in full, because the bytes that the kernel had read ahead would otherwise go uncounted.
+// readUntil reads files in order, each at most once. After the deadline, a reader finishes its file and
+// stops. Files are always read in full, because the bytes that the kernel had read ahead would otherwise go
+// uncounted.
 func (r *fileReaders) readUntil(ctx context.Context, paths []string, deadline time.Time) error {
 	queue := make(chan string, len(paths))
 	for _, path := range paths {
