@@ -13,91 +13,46 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/jsload"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
-	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// clusterSpec describes a real cluster of three servers with its streams and consumers. Each group has
-// 1 or 3 replicas, and a max_bytes.
-type clusterSpec struct {
-	workload.Workload
-	startupTimeout time.Duration
-}
-
-// defaultStartupTimeout allows for two failed meta elections of 4 to 9 s (maxElectionTimeout in
-// nats-server's raft.go). On healthy disks, a cluster forms in 0.1 to 8 s.
-const defaultStartupTimeout = 20 * time.Second
-
-// Server indexes. target stores on the volume, witness is the server that clients connect to, and
-// bystander is the third.
-const target, witness, bystander = 0, 1, 2
+// The indexes of the three servers.
+const (
+	target    = 0 // stores on the volume under test
+	witness   = 1 // stores on tmpfs; the publishers connect to it, and the target is compared with it
+	bystander = 2 // stores on tmpfs
+)
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
 // leader.
 const requestTimeout = jsload.RequestTimeout
 
-// fullFootprint returns the most space of one server: each stream, its Raft log up to compaction
-// (8 MB), an open block in both, and each consumer's state and Raft log (compacted at 64 kB).
-func (s clusterSpec) fullFootprint() Footprint {
-	const (
-		streamBlock  = 8 << 20
-		logBlock     = 4 << 20
-		compactedLog = 8 << 20
-		perConsumer  = 256 << 10
-	)
-	all := Footprint{Bytes: compactedLog, Files: 256}
-	for _, g := range s.Streams {
-		streams, consumers := int64(g.Count), int64(g.ConsumerCount())
-		perStream := int64(g.Config.MaxBytes)*5/4 + streamBlock
-		if g.Replicated() {
-			perStream += compactedLog + logBlock
-		}
-		all = all.Plus(Footprint{Bytes: streams*perStream + consumers*perConsumer, Files: streams*96 + consumers*24})
-	}
-	return all
-}
-
-// idleServerMemory covers one server under a light load, in bytes.
-const idleServerMemory = 64 << 20
-
-// info adds what all cluster probes share to i.
-func (s clusterSpec) info(i Info) Info {
-	i.PeerFootprint = i.Footprint
-	i.Overhead += s.startupTimeout + 3*requestTimeout + grace + closeTimeout
-	i.Metrics = append(i.Metrics, metrics.ClusterStartup, metrics.LeaderTransfer, metrics.ServerMemory)
-	return i
-}
-
 // raftCluster is a running cluster with its streams.
 type raftCluster struct {
-	spec         clusterSpec
-	leader       int // the server that leads all replicated streams and the meta group
-	env          *Env
-	opts         testcluster.Options
-	cluster      *testcluster.Cluster
-	js           jetstream.JetStream // connected to witness; nil until the setup
-	layout       jsload.Layout
-	publisher    *jsload.Publisher
-	consumers    *jsload.Consumers // nil until they are started
-	initialTerms map[string]term   // by Raft group, once the leaders were in place
-	savedPeak    int64             // of peakMemory, before the server is killed
-}
-
-// term is the leader and term number of a Raft group.
-type term struct {
-	leader string
-	number uint64
+	spec            clusterSpec
+	leader          int // index of the server that leads all replicated streams and the meta group
+	env             *Env
+	opts            testcluster.Options
+	cluster         *testcluster.Cluster
+	js              jetstream.JetStream // connected to witness; nil until the setup
+	layout          jsload.Layout
+	publisher       *jsload.Publisher
+	consumers       *jsload.Consumers // nil until they are started
+	initialTerms    map[string]term   // by Raft group, once the leaders were in place
+	savedPeakMemory int64             // peakMemory before the target was killed
 }
 
 // clusterFunc measures a cluster that has its streams.
 type clusterFunc func(context.Context, *raftCluster) (measure.Rounds, error)
 
-// withRaft forms a cluster, creates its streams, moves the leaders to one server, and calls fn. It adds
-// the rounds of those steps. If the leader is on the volume, it starts the consumers before the move.
-// If the volume keeps the cluster from forming in time, that is a measurement, not an error.
-func (s clusterSpec) withRaft(
+// withRunningCluster forms a cluster, creates its streams, moves all leaders to one server, calls fn, and
+// closes the cluster. configure may change the servers' options. If leader is the target, the consumers start
+// before the leaders move; otherwise fn must start them.
+//
+// It returns a round for the formation, a round for the leader transfer, and then the rounds of fn. If the
+// volume keeps the cluster from forming in time, that is a measurement, not an error.
+func (s clusterSpec) withRunningCluster(
 	ctx context.Context, env *Env, leader int, configure func(*testcluster.Options), fn clusterFunc,
 ) (measure.Rounds, error) {
 	start := time.Now() // precedes the first log line
@@ -106,44 +61,51 @@ func (s clusterSpec) withRaft(
 		return nil, err
 	}
 	rc.leader = leader
-	interference := rc.cluster.WatchInterference()
+	stopWatching := rc.cluster.WatchInterference()
+
 	sampler := env.StartSampler(rc.pids()...)
 	rounds, err := rc.awaitFormation(ctx, start, sampler)
 	if err == nil && !setupTimedOut(rounds[0]) {
-		var later measure.Rounds
-		later, err = rc.run(ctx, fn)
-		rounds = append(rounds, later...)
+		var laterRounds measure.Rounds
+		laterRounds, err = rc.setUpAndMeasure(ctx, fn)
+		rounds = append(rounds, laterRounds...)
 	}
 	if len(rounds) > 0 {
 		rounds[0].Add(measure.Value(metrics.ServerMemory, float64(rc.peakMemory())))
 	}
-	if cause := interference(); cause != nil { // its delays would be blamed on the volume
-		rounds, err = nil, cause
+
+	if interference := stopWatching(); interference != nil {
+		rounds = nil // their delays would be blamed on the volume
+		err = interference
 	}
-	closed := rc.close(ctx) // completes the logs
+	closeErr := rc.close(ctx) // completes the logs
 	rc.attachLog(rounds)
-	return rounds, joinErrors(err, rc.loggedWriteError(), closed)
+	return rounds, joinErrors(err, rc.loggedWriteError(), closeErr)
 }
 
 // setupTimedOut reports whether r is a round of the setup that did not finish.
 func setupTimedOut(r measure.Round) bool {
 	m := r.Measurements[0]
-	return (m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer) && m.Latency.Unfinished > 0
+	isSetup := m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer
+	return isSetup && m.Latency.Unfinished > 0
 }
 
 // start launches the three servers without waiting for them to form a cluster.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcluster.Options)) (*raftCluster, error) {
 	rc := &raftCluster{spec: s, env: env, layout: jsload.NewLayout(s.Workload, streamPrefix, subjectPrefix)}
 	opts := testcluster.Options{
-		Program: env.Raft.Program, Inherit: env.Locks,
-		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version), SyncAlways: s.Server.SyncAlways(),
+		Program:         env.Raft.Program,
+		Inherit:         env.Locks,
+		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version),
+		SyncAlways:      s.Server.SyncAlways(),
 	}
 	if s.Server.Encrypted() {
 		opts.Cipher = s.Server.Cipher
 	}
 	configure(&opts)
 	var err error
-	if opts.Stores, err = makeStoreDirs(env); err != nil {
+	opts.Stores, err = makeStoreDirs(env)
+	if err != nil {
 		return nil, err
 	}
 	rc.opts = opts
@@ -152,14 +114,6 @@ func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcl
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
 	return rc, nil
-}
-
-// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
-func (s clusterSpec) semaphoreFor(version string) int {
-	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
-		return 0
-	}
-	return s.Server.Semaphore
 }
 
 // makeStoreDirs creates each server's directory: the first on the volume, the others in memory.
@@ -178,36 +132,23 @@ func makeStoreDirs(env *Env) (dirs [testcluster.Size]string, err error) {
 	return dirs, err
 }
 
-// singleOp returns a distribution of one latency, censored unless done.
-func singleOp(elapsed time.Duration, done bool) *measure.Distribution {
-	r := measure.NewRecorder(1, elapsed+time.Second)
-	if done {
-		r.Shard(0).Record(elapsed, elapsed)
-	}
-	d := r.Distribution()
-	if !done {
-		d.Censor(elapsed.Seconds(), elapsed.Seconds(), 1)
-	}
-	return d
-}
-
-// run sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
-// unexpectedly, the measurements of fn say nothing about the volume and are discarded.
-func (rc *raftCluster) run(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {
-	moved, err := rc.setupStreams(ctx)
-	if died := rc.checkAlive(ctx); died != nil {
-		return nil, errors.Join(err, died)
+// setUpAndMeasure sets up the streams and calls fn. A setup timeout is a measurement. If a server exits
+// unexpectedly, the measurements of fn are no evidence about the volume and are discarded.
+func (rc *raftCluster) setUpAndMeasure(ctx context.Context, fn clusterFunc) (measure.Rounds, error) {
+	transferRound, err := rc.setupStreams(ctx)
+	if exitErr := rc.checkAlive(ctx); exitErr != nil {
+		return nil, errors.Join(err, exitErr)
 	}
 	if err != nil {
 		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
-	rounds := measure.Rounds{moved}
-	if setupTimedOut(moved) {
+	rounds := measure.Rounds{transferRound}
+	if setupTimedOut(transferRound) {
 		return rounds, nil
 	}
 	measured, err := fn(ctx, rc)
-	if died := rc.checkAlive(ctx); died != nil {
-		return rounds, errors.Join(err, died)
+	if exitErr := rc.checkAlive(ctx); exitErr != nil {
+		return rounds, errors.Join(err, exitErr)
 	}
 	return append(rounds, measured...), err
 }
@@ -223,20 +164,20 @@ func (rc *raftCluster) checkAlive(ctx context.Context) error {
 }
 
 // pids returns the process IDs of the servers, by server index.
-func (rc *raftCluster) pids() (all []int) {
+func (rc *raftCluster) pids() (pids []int) {
 	for _, n := range rc.cluster.Nodes() {
-		all = append(all, n.PID())
+		pids = append(pids, n.PID())
 	}
-	return all
+	return pids
 }
 
 // peakMemory returns the peak resident memory of the server on the volume, including killed processes.
 func (rc *raftCluster) peakMemory() int64 {
-	return max(rc.savedPeak, rc.cluster.Node(target).PeakMemory())
+	return max(rc.savedPeakMemory, rc.cluster.Node(target).PeakMemory())
 }
 
-// close kills the servers. It returns ErrAborted if the one on the volume does not exit, since it has
-// writes in flight. A server in memory that does not exit only lacks CPU.
+// close stops the clients and kills the servers. It returns ErrAborted if the target does not exit, since
+// that server has writes in flight. If a server on tmpfs does not exit, the cause is only CPU contention.
 func (rc *raftCluster) close(ctx context.Context) error {
 	if rc.consumers != nil {
 		rc.consumers.Stop()
@@ -245,8 +186,8 @@ func (rc *raftCluster) close(ctx context.Context) error {
 		rc.js.Conn().Close()
 	}
 	err := closeCluster(ctx, rc.cluster)
-	var left *testcluster.StillRunningError
-	if errors.As(err, &left) && slices.Contains(left.Nodes, target) {
+	var stillRunning *testcluster.StillRunningError
+	if errors.As(err, &stillRunning) && slices.Contains(stillRunning.Nodes, target) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err

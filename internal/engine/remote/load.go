@@ -103,7 +103,6 @@ func (c *check) runOpenLoop(
 	config := load.Config{
 		Workers:  int(min(maxInFlight, inFlight)),
 		Pacer:    load.Open{Rate: rate},
-		Clock:    load.NewTimerClock(),
 		Warmup:   c.warmup(),
 		Duration: c.duration,
 		Grace:    jsload.PublishTimeout + time.Second,

@@ -1,0 +1,211 @@
+package probes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"storebench/internal/activity"
+	"storebench/internal/metrics"
+	"storebench/internal/nats/natsfs"
+	"storebench/results/measure"
+)
+
+// WriteFullStateStall writes a state file while the periodic sync holds the locks that the write needs.
+// The state is as small as the one that took 66 s in an outage: one block, and no subjects.
+type WriteFullStateStall struct{ Stores }
+
+const (
+	// dirtyBytes are written to a stream before its sync, unless each write is synced.
+	dirtyBytes = 1 << 20
+	// syncedStreams is the max number of streams that a round syncs, one at a time.
+	syncedStreams = 2
+)
+
+// Info implements Probe.
+func (p *WriteFullStateStall) Info() Info {
+	info := p.stateInfo(dirtyBytes + 2*int64(p.Size))
+	info.Metrics = []metrics.Metric{metrics.WriteFullStateStall, metrics.StoreLockWait, metrics.StateSize}
+	return info
+}
+
+// Run implements Probe.
+func (p *WriteFullStateStall) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
+	return p.withPrefilledStores(ctx, env, 0, p.measureDuringSyncs)
+}
+
+// measureDuringSyncs syncs one stream after another, and writes its state file meanwhile.
+func (p *WriteFullStateStall) measureDuringSyncs(ctx context.Context, env *Env, s *storeSet) (measure.Rounds, error) {
+	stores := s.stores[:min(syncedStreams, len(s.stores))]
+	for i := range stores {
+		if err := p.makeDirty(s, i); err != nil {
+			return nil, fmt.Errorf("fill stream %d: %w", i, err)
+		}
+	}
+	writer := &stateWriter{
+		streams:  s,
+		counter:  env.Meter.Counter(activity.Operations, 1),
+		inFlight: map[int]time.Time{},
+	}
+	stopCounter := writer.counter.Start()
+	defer stopCounter()
+	sampler := env.StartSampler()
+	start := time.Now()
+	writer.start = start
+
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, env.Duration+syncGrace, ErrAborted)
+	defer cancel()
+	err := await(timeoutCtx, func() error {
+		for i := range stores {
+			if err := writer.syncWhileWriting(i); err != nil {
+				return fmt.Errorf("sync stream %d: %w", i, err)
+			}
+		}
+		return nil
+	})
+	stats := sampler.Stop()
+	stats.Semaphore = toSemaphoreWaits(s.server.SemaphoreStats())
+
+	elapsed := time.Since(start)
+	round := measure.NewRound(start, elapsed, stats, writer.measurements(elapsed)...)
+	if err == nil {
+		round.Add(stateSize(s))
+	}
+	return measure.Rounds{round}, joinErrors(err, writer.writeErrors())
+}
+
+// makeDirty stores dirtyBytes in a stream, and at least one message, so that its sync has work to do. It also
+// writes the state file, because the sync covers that file too.
+func (p *WriteFullStateStall) makeDirty(s *storeSet, stream int) error {
+	messages := max(1, dirtyBytes/int64(p.Size))
+	if p.Server.SyncAlways() {
+		messages = 1
+	}
+	for range messages {
+		if _, err := s.payloads.storeMsg(s.stores[stream], s.subjects[stream]); err != nil {
+			return err
+		}
+	}
+	return s.stores[stream].ForceWriteFullState()
+}
+
+// statePause separates the state writes, so that they do not monopolize the store's lock.
+const statePause = 5 * time.Millisecond
+
+// stateCall is one call of WriteFullState.
+type stateCall struct {
+	end      time.Duration // since the start of the round
+	latency  time.Duration
+	lockWait time.Duration // how long a reader that arrived with the call waited for the store's lock
+}
+
+// stateWriter calls WriteFullState during each sync and records the calls.
+type stateWriter struct {
+	streams *storeSet
+	start   time.Time // of the round
+	counter activity.Counter
+
+	// mu guards the rest, which is read while a call may be hung.
+	mu           sync.Mutex
+	syncsStarted int64
+	slowest      []stateCall       // the slowest call of each finished sync
+	inFlight     map[int]time.Time // start of the running call, by stream
+	err          error             // of all failed calls
+}
+
+// syncWhileWriting syncs a stream's blocks while another goroutine keeps writing its state. It returns the
+// error of the sync.
+func (w *stateWriter) syncWhileWriting(stream int) error {
+	var writer sync.WaitGroup
+	synced := make(chan struct{})
+	writer.Go(func() { w.writeUntil(stream, synced) })
+	err := w.streams.stores[stream].SyncBlocks()
+	close(synced)
+	writer.Wait()
+	return err
+}
+
+// writeUntil writes a stream's state repeatedly until synced is closed, and records the slowest call.
+func (w *stateWriter) writeUntil(stream int, synced <-chan struct{}) {
+	w.withLock(func() { w.syncsStarted++ })
+	var slowest stateCall
+	for {
+		w.withLock(func() { w.inFlight[stream] = time.Now() })
+		call, err := w.writeState(w.streams.stores[stream])
+		if err == nil {
+			w.counter.Add(stream, call.latency)
+		}
+		if call.latency >= slowest.latency {
+			slowest = call
+		}
+		w.withLock(func() {
+			w.err = errors.Join(w.err, err)
+			delete(w.inFlight, stream)
+		})
+		select {
+		case <-time.After(statePause):
+		case <-synced:
+			w.withLock(func() { w.slowest = append(w.slowest, slowest) })
+			return
+		}
+	}
+}
+
+// withLock calls fn with mu held.
+func (w *stateWriter) withLock(fn func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	fn()
+}
+
+// writeState writes the state once. A concurrent reader times the wait for the store's lock, which
+// WriteFullState takes first. That wait excludes the block locks, the encoding, the file write and the
+// final store lock.
+func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
+	readerWait := make(chan time.Duration, 1)
+	begin := time.Now()
+	go func() {
+		store.WaitReadLock()
+		readerWait <- time.Since(begin)
+	}()
+	store.MarkDirty() // as a new message would; a clean state is not written
+	err := store.WriteFullState()
+	end := time.Now()
+
+	latency := end.Sub(begin)
+	lockWait := min(<-readerWait, latency)
+	return stateCall{end: end.Sub(w.start), latency: latency, lockWait: lockWait}, err
+}
+
+// writeErrors returns the errors of all failed calls so far, or nil.
+func (w *stateWriter) writeErrors() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.err
+}
+
+// measurements returns the latency and the lock wait of the slowest call of each sync. A call that is still
+// running counts as unfinished.
+func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	latencies := measure.NewRecorder(1, elapsed)
+	lockWaits := measure.NewRecorder(1, elapsed)
+	for _, call := range w.slowest {
+		latencies.Shard(0).Record(call.end, call.latency)
+		lockWaits.Shard(0).Record(call.end, call.lockWait)
+	}
+	perSync := latencies.Distribution()
+	now := time.Now()
+	for _, begin := range w.inFlight {
+		perSync.Censor(now.Sub(w.start).Seconds(), now.Sub(begin).Seconds(), 1)
+	}
+	// A sync that was aborted between two calls has no call in flight, but is unfinished too.
+	perSync.Unfinished = w.syncsStarted - int64(len(w.slowest))
+	return []measure.Measurement{
+		measure.Latency(metrics.WriteFullStateStall, perSync),
+		measure.Latency(metrics.StoreLockWait, lockWaits.Distribution()),
+	}
+}
