@@ -2,6 +2,7 @@ package probes
 
 import (
 	"context"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -36,4 +37,14 @@ func forEach(ctx context.Context, n, limit int, fn func(i int) error) error {
 		}
 		return group.Wait()
 	})
+}
+
+// sleep waits for d. It returns the cause of ctx if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
 }

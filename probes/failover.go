@@ -34,8 +34,8 @@ func (p *Failover) Info() Info {
 	groups := p.stormGroups()
 	info := Info{
 		Metrics:    []metrics.Metric{metrics.WriteFullStateSync},
-		Footprint:  groupFootprint(int64(groups)),
-		Overhead:   minElectionTimeout + time.Duration(groups)*groupSetupTime + fullStateDuringSyncTimeout,
+		Footprint:  raftGroupFootprint(int64(groups)),
+		Overhead:   minElectionTimeout + time.Duration(groups)*raftGroupSetupTime + fullStateDuringSyncTimeout,
 		ParallelIO: min(groups, p.Workload.Server.Semaphore),
 	}
 	if groups > 0 {
@@ -47,7 +47,7 @@ func (p *Failover) Info() Info {
 // Fit implements Fitter. The emulation gets the space that the storm leaves.
 func (p *Failover) Fit(limits Limits) string {
 	if limits.Volume > 0 {
-		stormBytes := groupFootprint(int64(p.stormGroups())).Bytes
+		stormBytes := raftGroupFootprint(int64(p.stormGroups())).Bytes
 		limits.Volume = max(1, limits.Volume-stormBytes) // 0 would mean no limit
 	}
 	return p.Emulation.Fit(limits)
@@ -64,7 +64,7 @@ func (p *Failover) stormGroups() int {
 // Run implements Probe.
 func (p *Failover) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	// The storm's Raft groups are created before the load starts, and outside of the emulator's directory.
-	groupDirs, err := prepareGroups(ctx, env.Dir, p.stormGroups())
+	groupDirs, err := prepareRaftGroups(ctx, env.Dir, p.stormGroups())
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}

@@ -59,7 +59,7 @@ func (s stormResult) distribution() *measure.Distribution {
 // waits until all have finished, the timeout expires or ctx is done. Each group writes the new term, and then
 // its vote (processVoteRequest in nats-server's raft.go).
 func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, timeout time.Duration) stormResult {
-	const term = 7 // any term after that of prepareGroups
+	const term = 7 // any term after that of prepareRaftGroups
 	storm := &electionStorm{
 		sem:       sem,
 		writes:    [][]byte{natsfs.TermVote(term, ""), natsfs.TermVote(term, votedPeer)},

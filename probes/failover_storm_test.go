@@ -19,7 +19,7 @@ func TestStormErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	parent := t.TempDir()
-	dirs, err := prepareGroups(t.Context(), parent, 3)
+	dirs, err := prepareRaftGroups(t.Context(), parent, 3)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,7 +66,7 @@ func (p *Fsync) Info() Info {
 	info.Metrics = []metrics.Metric{metrics.Fsync, metrics.FsyncCall}
 	info.Footprint = Footprint{Bytes: blockBytes + files*fileBlockBytes, Files: files}
 	info.Memory = blockBytes
-	info.Overhead += grace + time.Duration(writers)*groupSetupTime
+	info.Overhead += grace + time.Duration(writers)*raftGroupSetupTime
 	info.RateLimited = p.Rate > 0
 	return info
 }

@@ -28,7 +28,7 @@ type LastChecksum struct {
 // LargestBlockSize returns the largest block size, in bytes, that nats-server chooses for a stream of w.
 func LargestBlockSize(w workload.Workload) (largest int64) {
 	for _, g := range w.Streams {
-		largest = max(largest, int64(natsfs.StreamBlockSize(limitsOf(w.Server, g))))
+		largest = max(largest, int64(natsfs.StreamBlockSize(storeLimits(w.Server, g))))
 	}
 	return largest
 }

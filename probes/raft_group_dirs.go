@@ -10,12 +10,12 @@ import (
 	"storebench/internal/nats/natsfs"
 )
 
-// groupSetupTime is the time allowed to create and remove a Raft group's directory on a network
+// raftGroupSetupTime is the time allowed to create and remove a Raft group's directory on a network
 // file system.
-const groupSetupTime = 5 * time.Millisecond
+const raftGroupSetupTime = 5 * time.Millisecond
 
-// groupFootprint returns the footprint of the directories of n Raft groups.
-func groupFootprint(n int64) Footprint {
+// raftGroupFootprint returns the footprint of the directories of n Raft groups.
+func raftGroupFootprint(n int64) Footprint {
 	const (
 		filesPerGroup = 3    // the directory, the term and vote file, and its temporary copy
 		bytesPerFile  = 4096 // one block of the file system
@@ -28,9 +28,9 @@ func groupFootprint(n int64) Footprint {
 // votedPeer is a Raft peer ID, which has 8 bytes.
 const votedPeer = "storebch"
 
-// prepareGroups creates and syncs the directories of n Raft groups under dir, and returns their paths. As on
+// prepareRaftGroups creates and syncs the directories of n Raft groups under dir, and returns their paths. As on
 // a running server, each already has a term and vote file from an earlier election.
-func prepareGroups(ctx context.Context, dir string, n int) ([]string, error) {
+func prepareRaftGroups(ctx context.Context, dir string, n int) ([]string, error) {
 	dirs := make([]string, n)
 	earlierVote := natsfs.TermVote(1, votedPeer)
 	for i := range dirs {

@@ -22,8 +22,8 @@ func (p *VoteWrite) Info() Info {
 	parallel := min(p.Concurrency, p.Semaphore)
 	return Info{
 		Metrics:   []metrics.Metric{metrics.VoteWrite},
-		Footprint: groupFootprint(int64(p.Concurrency)),
-		Overhead:  grace + time.Duration(p.Concurrency)*groupSetupTime,
+		Footprint: raftGroupFootprint(int64(p.Concurrency)),
+		Overhead:  grace + time.Duration(p.Concurrency)*raftGroupSetupTime,
 
 		ParallelIO:  parallel,
 		SmallSyncs:  true,
@@ -37,7 +37,7 @@ func (p *VoteWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, err
 	}
-	dirs, err := prepareGroups(ctx, env.Dir, p.Concurrency)
+	dirs, err := prepareRaftGroups(ctx, env.Dir, p.Concurrency)
 	if err != nil {
 		return nil, err
 	}

@@ -59,9 +59,9 @@ func (p *Workload) lightEnoughForLiveData() bool {
 			writesPerSecond += g.Rate
 		}
 		// Besides writing its messages, a stream reads cold blocks or may write its Raft log.
-		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadRate())
+		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadThroughput())
 	}
-	bytesPerSecond += p.Workload.RandomReadRate() * p.share()
+	bytesPerSecond += p.Workload.RandomReadThroughput() * p.share()
 	return w.Rate()+w.GetRate() <= maxLiveRate &&
 		bytesPerSecond <= maxLiveBytesPerSecond &&
 		writesPerSecond <= maxLiveWritesPerSecond &&

@@ -156,7 +156,7 @@ func (e *emulator) groupsWithRandomReads() []*emulatedGroup {
 
 // activeGroups returns the groups that have publishes, gets, or consumers that read old messages.
 func (e *emulator) activeGroups() []*emulatedGroup {
-	idle := func(g *emulatedGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadRate() == 0 }
+	idle := func(g *emulatedGroup) bool { return g.Rate == 0 && g.GetRate == 0 && g.ColdReadThroughput() == 0 }
 	return slices.DeleteFunc(slices.Clone(e.groups), idle)
 }
 

@@ -58,7 +58,7 @@ func (p Emulation) randomReadSpecs() []randomReadSpec {
 	w := p.Workload
 	// The groups divide SampleBytes in proportion to their cold reads, so each sample holds the reads of the
 	// same number of seconds. No group needs more than the reads of one round.
-	affordableSeconds := float64(p.sampleBytes()) / w.RandomReadRate()
+	affordableSeconds := float64(p.sampleBytes()) / w.RandomReadThroughput()
 	sampleSeconds := min(p.horizon().Seconds(), affordableSeconds)
 
 	specs := make([]randomReadSpec, len(w.Streams))

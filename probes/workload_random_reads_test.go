@@ -31,7 +31,7 @@ func TestModelBlockSize(t *testing.T) {
 	} {
 		for _, s := range []server{{}, {Cipher: workload.CipherAES}} {
 			g := group{Config: config}
-			if got, want := s.BlockSize(g), natsfs.StreamBlockSize(limitsOf(s, g)); got != int64(want) {
+			if got, want := s.BlockSize(g), natsfs.StreamBlockSize(storeLimits(s, g)); got != int64(want) {
 				t.Errorf("%+v, cipher %q: %d bytes, want %d", config, s.Cipher, got, want)
 			}
 		}

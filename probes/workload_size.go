@@ -244,7 +244,7 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 
 // emulationCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
 func emulationCPUs(g workload.StreamGroup) float64 {
-	forMessages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadRate()*cpuPerColdByte
+	forMessages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadThroughput()*cpuPerColdByte
 	for _, c := range g.Consumers {
 		forMessages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
 	}
@@ -283,7 +283,7 @@ func setupTimeout(w workload.Workload) time.Duration {
 // emulationCloseTimeout returns the time allowed to stop the streams and consumers of w, including the writes
 // that are still in flight.
 func emulationCloseTimeout(w workload.Workload) time.Duration {
-	return grace + time.Duration(workload.Sum(w, assetsWithFiles))*groupSetupTime
+	return grace + time.Duration(workload.Sum(w, assetsWithFiles))*raftGroupSetupTime
 }
 
 // footprint returns the space for the streams and for the samples of their old blocks.

@@ -73,8 +73,8 @@ func newEmulatedStream(e *emulator, stream *jsload.Stream) *emulatedStream {
 	return s
 }
 
-// limitsOf returns the settings of a store of g from which a server chooses its block size.
-func limitsOf(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig {
+// storeLimits returns the settings of a store of g from which a server chooses its block size.
+func storeLimits(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig {
 	c := g.Config
 	return natsfs.StoreConfig{
 		Retention:  natsfs.Retention(c.Retention),
@@ -88,7 +88,7 @@ func limitsOf(server workload.Server, g workload.StreamGroup) natsfs.StoreConfig
 
 // streamBlockSize returns the block size in bytes that nats-server chooses for the streams of g.
 func streamBlockSize(server workload.Server, g workload.StreamGroup) int64 {
-	return int64(natsfs.StreamBlockSize(limitsOf(server, g)))
+	return int64(natsfs.StreamBlockSize(storeLimits(server, g)))
 }
 
 func (s *emulatedStream) messagesPerBlock() int64 { return max(1, s.blockSize/s.RecordSize()) }
@@ -99,7 +99,7 @@ func (s *emulatedStream) syncsEachMessage() bool  { return s.workload.Server.Syn
 // nats-server's stream.go), with its limits lowered to the part of the stream that is emulated.
 func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
 	g := s.Group
-	cfg := limitsOf(s.workload.Server, g)
+	cfg := storeLimits(s.workload.Server, g)
 	cfg.Name = s.Name
 	cfg.Subjects = []string{s.Prefix + ".>"}
 	cfg.Key = s.key

@@ -23,11 +23,11 @@ func StatOf(s profiles.Stat, r measure.Reading) (value float64, ok bool) {
 	case profiles.StatRate:
 		return latency.Rate(r.Elapsed), r.Elapsed > 0
 	case profiles.StatMax:
-		return latency.AtLeast().Max(), true
+		return latency.WithCensored().Max(), true
 	case profiles.StatMin:
-		return latency.AtLeast().Min(), true
+		return latency.WithCensored().Min(), true
 	case profiles.StatMean:
-		return latency.AtLeast().Mean(), true
+		return latency.WithCensored().Mean(), true
 	}
 	value, _ = latency.QuantileOfAll(s.Quantile)
 	return value, true

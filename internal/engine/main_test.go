@@ -149,7 +149,7 @@ func (v fakeVolume) simulate(t *testing.T, f func(*testing.T)) {
 }
 
 func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
-	if err := errors.Join(ctx.Err(), v.trialError); err != nil && r.Searched {
+	if err := errors.Join(ctx.Err(), v.trialError); err != nil && r.SkipLiveSearch {
 		return nil, err
 	}
 	rec := &results.Recording{Started: time.Now(), Host: r.Host, Notes: r.Notes, Volume: system.Volume{
@@ -167,7 +167,7 @@ func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Ste
 				break
 			}
 		}
-		if r.Searched && v.trialIncident != "" {
+		if r.SkipLiveSearch && v.trialIncident != "" {
 			rec.Incidents = append(rec.Incidents, results.Incident{Kind: v.trialIncident, Step: s.Name, Detail: "E1"})
 			continue
 		}
@@ -187,8 +187,8 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 		metrics.Fsync: v.fsync, metrics.DirSync: v.fsync, metrics.Backlog: 0, metrics.LeadersLost: 0,
 		metrics.Election:         max(1e-3, (float64(w.StreamCount())+consumers)*v.electionPerAsset),
 		metrics.DemandDeviceIOPS: 1 + 10*consumers, metrics.ReadThroughput: v.throughput,
-		metrics.DemandWriteThroughput: w.Rate() * 1024, metrics.DemandReadThroughput: w.Rate()*1024 + w.RandomReadRate(),
-		metrics.DemandRandomReads: w.RandomReadRate(), metrics.BlockLoad: v.throughput, metrics.BlockLoadCached: 1e12,
+		metrics.DemandWriteThroughput: w.Rate() * 1024, metrics.DemandReadThroughput: w.Rate()*1024 + w.RandomReadThroughput(),
+		metrics.DemandRandomReads: w.RandomReadThroughput(), metrics.BlockLoad: v.throughput, metrics.BlockLoadCached: 1e12,
 		metrics.CrashRecovery: stored / 1e9,
 	}
 	if v.change != nil {

@@ -326,7 +326,7 @@ func (p *planner) runTrial(ctx context.Context, w workload.Workload, name string
 	// The number of trials is unknown, so at least one more is always expected.
 	p.pendingTime = max(planned, p.pendingTime-planned)
 	c.Runner.TimeLimit = left
-	c.Runner.Searched = true // the check has already looked for live data
+	c.Runner.SkipLiveSearch = true // the check has already looked for live data
 	c.Runner.Observe = p.observer(name)
 	c.Runner.Notes = nil
 	return c.run(ctx, true)

@@ -137,10 +137,10 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 		v.simulate(t, func(t *testing.T) {
 			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
 				volume := v
-				if !r.Searched {
+				if !r.SkipLiveSearch {
 					volume.change = func(_ runner.Step, values map[metrics.Metric]float64) { values[metrics.Election] = 5 }
 				}
-				if !r.Searched && lacksFailover {
+				if !r.SkipLiveSearch && lacksFailover {
 					steps = slices.DeleteFunc(slices.Clone(steps), func(s runner.Step) bool { return s.Name == "failover" })
 				}
 				return volume.run(r, ctx, steps)

@@ -11,7 +11,7 @@ type Demand struct {
 	WriteIOPS float64 `json:"write_iops"`
 	// StateWrites is the part of WriteIOPS that consumers cause. A slow volume coalesces these writes.
 	StateWrites float64 `json:"consumer_state_writes"`
-	// ReadIOPS and ReadThroughput are for cold blocks; see StreamGroup.ColdReadRate and RandomReads.
+	// ReadIOPS and ReadThroughput are for cold blocks; see StreamGroup.ColdReadThroughput and RandomReads.
 	ReadIOPS        float64 `json:"read_iops"`
 	WriteThroughput float64 `json:"write_throughput"`
 	ReadThroughput  float64 `json:"read_throughput"`
@@ -113,8 +113,8 @@ func (w Workload) Demand() Demand {
 	for _, g := range w.Streams {
 		writes.add(w.Server, g)
 	}
-	randomReads := w.RandomReadRate()
-	readThroughput := Sum(w, StreamGroup.ColdReadRate) + randomReads
+	randomReads := w.RandomReadThroughput()
+	readThroughput := Sum(w, StreamGroup.ColdReadThroughput) + randomReads
 	return Demand{
 		WriteIOPS:         writes.iops(),
 		StateWrites:       writes.stateWrites,
@@ -160,7 +160,7 @@ func (g StreamGroup) DurableRaftGroups() int {
 func (w Workload) largestBlockLoad() float64 {
 	largest := float64(typicalBlock)
 	for _, g := range w.Streams {
-		if g.ColdReadRate() > 0 || g.HasRandomReads() {
+		if g.ColdReadThroughput() > 0 || g.HasRandomReads() {
 			largest = max(largest, w.Server.blockLoad(g))
 		}
 	}

@@ -185,9 +185,9 @@ func (w Workload) RandomReads() []RandomReads {
 	return fresh
 }
 
-// RandomReadRate returns the bytes per second that gets and KV puts read from the volume with a warm page
+// RandomReadThroughput returns the bytes per second that gets and KV puts read from the volume with a warm page
 // cache.
-func (w Workload) RandomReadRate() float64 {
+func (w Workload) RandomReadThroughput() float64 {
 	rate := 0.0
 	for _, r := range w.RandomReads() {
 		rate += r.Throughput()

@@ -73,7 +73,7 @@ func TestRandomReadRate(t *testing.T) {
 		if !(math.Abs(demand.RandomReads-tt.want) <= tt.tolerance*tt.want) {
 			t.Errorf("%s: %.4g B/s, want %.4g", name, demand.RandomReads, tt.want)
 		}
-		if want := demand.RandomReads + tt.group.ColdReadRate(); demand.ReadThroughput != want {
+		if want := demand.RandomReads + tt.group.ColdReadThroughput(); demand.ReadThroughput != want {
 			t.Errorf("%s: the read demand is %g B/s, want %g", name, demand.ReadThroughput, want)
 		}
 	}
@@ -91,10 +91,10 @@ func TestBusyBucketStaysCachedBesideLargeOne(t *testing.T) {
 // The deleted values of an aged bucket need memory too.
 func TestOverwritesEnlargeWorkingSet(t *testing.T) {
 	readOnly := changed(largeBucket(0), func(g *StreamGroup) { g.GetRate = 5 })
-	if got := withMemory(2*gib, readOnly).RandomReadRate(); got != 0 {
+	if got := withMemory(2*gib, readOnly).RandomReadThroughput(); got != 0 {
 		t.Errorf("gets read %g B/s, want none", got)
 	}
-	if withMemory(2*gib, largeBucket(5)).RandomReadRate() == 0 {
+	if withMemory(2*gib, largeBucket(5)).RandomReadThroughput() == 0 {
 		t.Error("puts read nothing")
 	}
 }
@@ -102,8 +102,8 @@ func TestOverwritesEnlargeWorkingSet(t *testing.T) {
 func TestMemoryToCache(t *testing.T) {
 	for _, g := range []StreamGroup{largeBucket(1), largeBucket(1000), largeStream(30)} {
 		memory, known := withMemory(gib, g).MemoryToCache()
-		above := withMemory(units.Size(1.01*memory), g).RandomReadRate()
-		below := withMemory(units.Size(0.99*memory), g).RandomReadRate()
+		above := withMemory(units.Size(1.01*memory), g).RandomReadThroughput()
+		below := withMemory(units.Size(0.99*memory), g).RandomReadThroughput()
 		if !known || above != 0 || below == 0 {
 			t.Errorf("%+v: %g B/s just above %g bytes, and %g B/s just below", g, above, memory, below)
 		}

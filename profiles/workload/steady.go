@@ -17,9 +17,9 @@ const (
 	ColdAge = 45 * time.Second
 )
 
-// Small reports whether the streams delete their messages before the kernel writes them back. Such a
+// StaysInPageCache reports whether the streams delete their messages before the kernel writes them back. Such a
 // stream lives in the page cache, and has no cold blocks.
-func (g StreamGroup) Small() bool {
+func (g StreamGroup) StaysInPageCache() bool {
 	size, known := g.FullSize()
 	return known && float64(size) < g.KeptBytes(WritebackAge)
 }
@@ -30,11 +30,11 @@ func (g StreamGroup) DeletesOldest() bool {
 	return !g.drainedByConsumers() && g.Config.MaxMsgsPerSubject == 0 && g.keptRate() > 0
 }
 
-// ColdRate returns the msg/s at which the consumers of c move through the cold blocks of one of their
+// ColdMessageRate returns the msg/s at which the consumers of c move through the cold blocks of one of their
 // streams. It is 0 if they read from the page cache.
-func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
+func (g StreamGroup) ColdMessageRate(c ConsumerGroup) float64 {
 	switch {
-	case g.Small(), g.Config.MaxMsgsPerSubject > 0, c.Count == 0:
+	case g.StaysInPageCache(), g.Config.MaxMsgsPerSubject > 0, c.Count == 0:
 		return 0
 	case time.Duration(c.Lag) >= WritebackAge:
 		return g.Rate / float64(g.Count)
@@ -45,15 +45,15 @@ func (g StreamGroup) ColdRate(c ConsumerGroup) float64 {
 // streamsReadBy returns the number of streams of g that have a consumer of c.
 func (g StreamGroup) streamsReadBy(c ConsumerGroup) int { return min(c.Count, g.Count) }
 
-// ColdReadRate returns the bytes per second that g reads sequentially from the volume: the old messages that
+// ColdReadThroughput returns the bytes per second that g reads sequentially from the volume: the old messages that
 // its limits delete, and the cold messages that its consumers read.
-func (g StreamGroup) ColdReadRate() float64 {
+func (g StreamGroup) ColdReadThroughput() float64 {
 	messageRate := 0.0
-	if g.DeletesOldest() && !g.Small() {
+	if g.DeletesOldest() && !g.StaysInPageCache() {
 		messageRate = g.keptRate()
 	}
 	for _, c := range g.Consumers {
-		messageRate += g.ColdRate(c) * float64(g.streamsReadBy(c))
+		messageRate += g.ColdMessageRate(c) * float64(g.streamsReadBy(c))
 	}
 	return messageRate * float64(g.RecordSize())
 }
@@ -133,7 +133,7 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 
 	// Lay the stream out, from its oldest message to its newest.
 	retained := stream.capToFullSize(readers.totalRange())
-	state.Cold = !g.Small()
+	state.Cold = !g.StaysInPageCache()
 	if reachesNextBlock && state.Cold && retained >= perBlock {
 		state.Skipped = perBlock - int64(math.Ceil(leftInBlock))
 	}
@@ -150,11 +150,11 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 // short run measures a cold load.
 const firstColdLoadSeconds = 4
 
-// groupWithMostColdReads returns the index of the stream group with the highest ColdReadRate.
+// groupWithMostColdReads returns the index of the stream group with the highest ColdReadThroughput.
 func (w Workload) groupWithMostColdReads() int {
 	busiest := 0
 	for i, g := range w.Streams {
-		if g.ColdReadRate() > w.Streams[busiest].ColdReadRate() {
+		if g.ColdReadThroughput() > w.Streams[busiest].ColdReadThroughput() {
 			busiest = i
 		}
 	}
@@ -195,7 +195,7 @@ func (s steadyStream) messagesIn(period time.Duration, rate float64) int64 {
 func (s steadyStream) cursors() []Cursor {
 	cursors := make([]Cursor, len(s.group.Consumers))
 	for i, c := range s.group.Consumers {
-		rate := s.group.ColdRate(c)
+		rate := s.group.ColdMessageRate(c)
 		readsThisStream := s.position < c.Count
 		if rate > 0 && readsThisStream {
 			cursors[i].Rate = rate

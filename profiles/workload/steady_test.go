@@ -50,8 +50,8 @@ func TestFullSizeAndColdReads(t *testing.T) {
 		if !known {
 			size = unknown
 		}
-		if size != tt.size || g.ColdReadRate() != tt.reads {
-			t.Errorf("%s: %d bytes and reads of %v B/s, want %d and %v", name, size, g.ColdReadRate(), tt.size, tt.reads)
+		if size != tt.size || g.ColdReadThroughput() != tt.reads {
+			t.Errorf("%s: %d bytes and reads of %v B/s, want %d and %v", name, size, g.ColdReadThroughput(), tt.size, tt.reads)
 		}
 	}
 }

@@ -154,7 +154,7 @@ func peakDemand(w workload.Workload) workload.Demand {
 	quieter := w.Clone()
 	for i, g := range quieter.Streams {
 		size, _ := g.FullSize()
-		if g.Small() && size > 0 {
+		if g.StaysInPageCache() && size > 0 {
 			// At this rate, a message is written back just before it is deleted.
 			factor := float64(size-1) / g.KeptBytes(workload.WritebackAge)
 			quieter.Streams[i].Rate *= factor
@@ -162,7 +162,7 @@ func peakDemand(w workload.Workload) workload.Demand {
 		}
 	}
 	demand := w.Demand()
-	demand.ReadThroughput = demand.RandomReads + workload.Sum(quieter, workload.StreamGroup.ColdReadRate)
+	demand.ReadThroughput = demand.RandomReads + workload.Sum(quieter, workload.StreamGroup.ColdReadThroughput)
 	demand.ReadIOPS = demand.ReadThroughput / workload.RequestSize
 	demand.BlockLoad = quieter.Demand().BlockLoad
 	return demand

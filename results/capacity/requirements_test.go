@@ -131,7 +131,7 @@ func TestRequirementsPass(t *testing.T) {
 			half := idealVolume{headline.iops / 2, throughput / 2, throughput / 2, headline.size, latency}
 			// An ideal run shows no idle fsync latency, no backlog, and no cold reads of a lower rate.
 			hasSmallStream := slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
-				return g.Small() && g.DeletesOldest()
+				return g.StaysInPageCache() && g.DeletesOldest()
 			})
 			unmeasured := hasSmallStream || r.IOPS.DecidedBy == capacity.ForFsync || r.Throughput.DecidedBy == capacity.ForBacklog
 			if !unmeasured && evaluate.Run(half.run(t, w, 1)).Status == results.Pass {

@@ -222,12 +222,12 @@ func meanDuring(readings, periods measure.Readings) float64 {
 			return offset >= 0 && offset < units.FromSeconds(p.Elapsed)
 		})
 	})
-	return zeroIfNaN(during.Merged().AtLeast().Mean())
+	return zeroIfNaN(during.Merged().WithCensored().Mean())
 }
 
 // minLatency returns the shortest latency of the readings, or 0 if they have no samples.
 func minLatency(readings measure.Readings) float64 {
-	return zeroIfNaN(readings.Merged().AtLeast().Min())
+	return zeroIfNaN(readings.Merged().WithCensored().Min())
 }
 
 func zeroIfNaN(x float64) float64 {

@@ -48,7 +48,7 @@ func Run(run *results.Run) Verdict { return verdict(run, applyRules(run)) }
 func verdict(run *results.Run, ruleFindings []Finding) Verdict {
 	v := Verdict{Findings: ruleFindings, Durability: run.Volume.Durability.State}
 	if v.Has(RulePlatform) { // the thresholds assume measurements that this system cannot make
-		v.Status = v.Measured()
+		v.Status = v.MeasuredStatus()
 		return v
 	}
 
@@ -69,16 +69,16 @@ func verdict(run *results.Run, ruleFindings []Finding) Verdict {
 	}
 
 	withholdWarmup(v.Findings)
-	v.Status = v.Measured()
+	v.Status = v.MeasuredStatus()
 	if len(run.SkippedSteps()) > 0 {
 		v.Status = max(v.Status, results.Incomplete)
 	}
 	return v
 }
 
-// Measured returns the status of the steps that ran, ignoring any that were skipped. Without a
+// MeasuredStatus returns the status of the steps that ran, ignoring any that were skipped. Without a
 // decided threshold a run cannot pass.
-func (v Verdict) Measured() results.Status {
+func (v Verdict) MeasuredStatus() results.Status {
 	status := results.Pass
 	for _, f := range v.Findings {
 		status = max(status, f.Outcome.Status())

@@ -53,7 +53,7 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 // volume's read throughput, and the random reads of the busiest stream against the throughput of a single
 // stream, which loads one block at a time.
 func (r RandomReads) Use() Use {
-	scarcest := Use{Demand: r.workload.RandomReadRate(), Capacity: r.volume}
+	scarcest := Use{Demand: r.workload.RandomReadThroughput(), Capacity: r.volume}
 	for i, reads := range r.workload.RandomReads() {
 		perStream := reads.Throughput() / float64(r.workload.Streams[i].Count)
 		stream := Use{Demand: perStream, Capacity: r.streams[i]}

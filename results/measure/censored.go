@@ -71,9 +71,9 @@ func (d *Distribution) CertainlyAbove(threshold float64) int64 {
 	return n
 }
 
-// AtLeast returns the distribution with each censored operation recorded at its lower bound. The result
+// WithCensored returns the distribution with each censored operation recorded at its lower bound. The result
 // is d itself or shares memory with d, so the caller must not modify it.
-func (d *Distribution) AtLeast() *Distribution {
+func (d *Distribution) WithCensored() *Distribution {
 	if len(d.Censored) == 0 {
 		return d
 	}
@@ -94,7 +94,7 @@ func (d *Distribution) AtLeast() *Distribution {
 func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
 	rank := q * float64(d.Count()+d.Lost())
 	if rank > float64(d.Count()) {
-		return d.AtLeast().Max(), true
+		return d.WithCensored().Max(), true
 	}
 	return d.Quantile(rank / float64(d.Count())), false
 }

@@ -29,7 +29,7 @@ func TestCountAboveWithLostOperations(t *testing.T) {
 		}
 	}
 	// 12 of the 15 lost operations have a lower bound.
-	if all := d.AtLeast(); all.Count() != d.Count()+12 || all.Lost() != 3 || all.Max() != 4 {
+	if all := d.WithCensored(); all.Count() != d.Count()+12 || all.Lost() != 3 || all.Max() != 4 {
 		t.Errorf("AtLeast has count %d, max %v s, %d lost", all.Count(), all.Max(), all.Lost())
 	}
 	if d.Lost() != 15 {

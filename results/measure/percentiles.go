@@ -31,7 +31,7 @@ func (readings Readings) Percentiles() Percentiles {
 	p.P99 = quantile(0.99)
 	p.P999 = quantile(0.999)
 	if p.Count > 0 {
-		p.Max = Finite(d.AtLeast().Max())
+		p.Max = Finite(d.WithCensored().Max())
 	}
 	return p
 }

@@ -89,7 +89,7 @@ func unknownSizes(w workload.Workload) (names []string) {
 // hasColdReaders reports whether any consumer of w reads cold blocks.
 func hasColdReaders(w workload.Workload) bool {
 	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
-		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdRate(c) > 0 })
+		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdMessageRate(c) > 0 })
 	})
 }
 

@@ -35,7 +35,7 @@ func percentileCurve(label, color string, d *measure.Distribution) series {
 			s.add(x, latency)
 		}
 	}
-	s.add(total, d.AtLeast().Max())
+	s.add(total, d.WithCensored().Max())
 	return s
 }
 
@@ -69,7 +69,7 @@ func (r Check) percentileChart() *chart {
 			minSamples = 1
 		}
 		latencies := readings.Merged()
-		if latencies.AtLeast().Count() < minSamples {
+		if latencies.WithCensored().Count() < minSamples {
 			continue
 		}
 		curve := percentileCurve(label, seriesColor(len(c.Series)), latencies)

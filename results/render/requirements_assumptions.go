@@ -173,7 +173,7 @@ func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) stri
 	switch {
 	case memoryToCache == 0:
 		return text
-	case w.RandomReadRate() > 0: // some reads miss the cache
+	case w.RandomReadThroughput() > 0: // some reads miss the cache
 		return fmt.Sprintf("%s. With %s, all blocks stay cached, and %s is enough",
 			text, flag, throughputWith(memoryToCache))
 	}

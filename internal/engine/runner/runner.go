@@ -41,8 +41,8 @@ type Runner struct {
 	Reserve   Reserve
 	// AllowLive permits a volume with a live JetStream store. The run stops if it slows that down.
 	AllowLive bool
-	// Searched skips the search for live data, because an earlier run on Dir found none.
-	Searched bool
+	// SkipLiveSearch skips the search for live data, because an earlier run on Dir found none.
+	SkipLiveSearch bool
 	// Precondition writes the space that the rounds need before the first of them.
 	Precondition bool
 

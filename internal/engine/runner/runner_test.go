@@ -26,7 +26,7 @@ func TestRun(t *testing.T) {
 	if facts, err := volume.Inspect(dir); err != nil || !facts.InMemory() {
 		t.Skip("the final sync would write the data of other tests")
 	}
-	r := Runner{Dir: dir, Searched: true, Precondition: true, TimeLimit: time.Hour}
+	r := Runner{Dir: dir, SkipLiveSearch: true, Precondition: true, TimeLimit: time.Hour}
 	rec, err := r.Run(t.Context(), shortSteps())
 	must(t, err)
 	if len(rec.Incidents) > 0 || len(rec.Steps) != 2 || rec.Volume.Path != dir {
@@ -48,7 +48,7 @@ func TestRunCanceled(t *testing.T) {
 	dir := emptyDir(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	r := Runner{Dir: dir, Searched: true, Precondition: true, TimeLimit: time.Hour}
+	r := Runner{Dir: dir, SkipLiveSearch: true, Precondition: true, TimeLimit: time.Hour}
 	r.Observe = func(Progress) { cancel() } // the first event precedes the preconditioning
 	if rec, err := r.Run(ctx, shortSteps()); rec != nil || !errors.Is(err, context.Canceled) {
 		t.Errorf("Run() = %+v, %v, want no result", rec, err)

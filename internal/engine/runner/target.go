@@ -98,7 +98,7 @@ func (r *session) inspectAll(ctx context.Context) error {
 
 // inspect fills in t.inspection. Only the worker resolves a relative directory.
 func (r *session) inspect(ctx context.Context, t *target) error {
-	in := inspectInput{Dir: t.dir, Memory: t.role == roleMemory, Searched: r.Searched}
+	in := inspectInput{Dir: t.dir, Memory: t.role == roleMemory, SkipLiveSearch: r.SkipLiveSearch}
 	found, err := inspectTask.Call(ctx, "the volume of "+t.dir, in, r.setupTimeouts())
 	if found != nil {
 		t.inspection = *found
@@ -144,9 +144,9 @@ func (r *session) describeTargets() {
 
 // inspectInput is the input of inspectTask.
 type inspectInput struct {
-	Dir      string
-	Searched bool // skip the search for live data
-	Memory   bool // Dir is the memory directory; if it is empty, the worker selects one
+	Dir            string
+	SkipLiveSearch bool // skip the search for live data
+	Memory         bool // Dir is the memory directory; if it is empty, the worker selects one
 }
 
 // inspection is the result of inspectTask.
@@ -176,7 +176,7 @@ func sendInspection(ctx context.Context, in inspectInput, out worker.Out[*inspec
 		return err
 	}
 	peersInMemory := in.Memory && found.Facts.InMemory()
-	if !peersInMemory && !in.Searched {
+	if !peersInMemory && !in.SkipLiveSearch {
 		ctx, cancel := context.WithTimeout(ctx, liveSearchTimeout)
 		defer cancel()
 		found.LiveStores, err = volume.LiveStores(ctx, found.Facts.Path, config.StoreDirOf)

@@ -73,7 +73,7 @@ func (c *cluster) createStreams(ctx context.Context) error {
 			if !s.Group.Replicated() { // a workload describes one server
 				config.Placement = &jetstream.Placement{Tags: []string{c.Node(0).Name}}
 			}
-			if limit := c.workload.content(s).Limit; limit > 0 && !s.Group.Small() {
+			if limit := c.workload.content(s).Limit; limit > 0 && !s.Group.StaysInPageCache() {
 				config.MaxMsgs = limit
 				config.MaxAge = 0
 			}

@@ -147,7 +147,7 @@ func (c runningCase) observe(run *results.Run) observation {
 		expected = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
 	}
 	acks := run.Rounds.Readings(metrics.PublishAck).Merged()
-	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.AtLeast().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
+	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.WithCensored().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
 	// It is harmless to report a faulty cluster without its cause.
 	undecided := c.cause != "" && v.Status != results.Pass && strings.Contains(text, string(cause.Unknown))
 	return observation{text, gradeOf(expected, undecided)}
