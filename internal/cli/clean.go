@@ -5,8 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/engine/remote"
 	"storebench/internal/engine/runner"
 	"storebench/internal/escape"
+	"storebench/internal/nats/monitor"
 	"storebench/internal/sys/volume"
 )
 
@@ -74,4 +76,23 @@ that account. They are recognized by their name, subject and metadata.`,
 	}
 	login.addTo(cmd)
 	return cmd
+}
+
+// cleanCluster is clean for a running cluster.
+func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
+	removed, active, err := remote.Clean(cmd.Context(), login)
+	if cmd.Context().Err() != nil && err != nil {
+		return codeError(exitInterrupted)
+	}
+	out := cmd.OutOrStdout()
+	for _, name := range removed {
+		fmt.Fprintf(out, "removed  stream %s\n", escape.Terminal(name))
+	}
+	for _, name := range active {
+		fmt.Fprintf(out, "kept     stream %s: its check is still running\n", escape.Terminal(name))
+	}
+	if err == nil && len(removed)+len(active) == 0 {
+		fmt.Fprintln(out, "nothing to clean in this account")
+	}
+	return err
 }

@@ -62,23 +62,6 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	return v
 }
 
-// workerIdle is closed when a worker first stops responding.
-var workerIdle = make(chan struct{})
-
-var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
-
-// printWaiting reports that a worker is blocked on the named file or volume, unless a progress
-// line is shown.
-func printWaiting(name string) {
-	markWorkerIdle()
-	if !progressShown.Load() {
-		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", escape.Terminal(name))
-	}
-}
-
-// progressShown is set while a progress line is on the terminal.
-var progressShown atomic.Bool
-
 // observe displays a progress event of the runner: a note, a status or a new time estimate.
 func (v *progressView) observe(p runner.Progress) {
 	p.Step, p.Note = escape.Terminal(p.Step), escape.Terminal(p.Note) // they may quote file names and errors
@@ -250,4 +233,21 @@ func formatReading(r activity.Reading) (rate, mean, longest string) {
 	mean = ", mean " + units.FormatFixed(r.Mean.Seconds(), units.Seconds)
 	longest = ", max " + units.FormatFixed(r.Max.Seconds(), units.Seconds)
 	return rate, mean, longest
+}
+
+// workerIdle is closed when a worker first stops responding.
+var workerIdle = make(chan struct{})
+
+var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
+
+// progressShown is set while a progress line is on the terminal.
+var progressShown atomic.Bool
+
+// printWaiting reports that a worker is blocked on the named file or volume, unless a progress
+// line is shown.
+func printWaiting(name string) {
+	markWorkerIdle()
+	if !progressShown.Load() {
+		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", escape.Terminal(name))
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -57,30 +56,6 @@ func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []str
 	f.out.addVerbosityFlags(cmd)
 	addHelpAll(cmd)
 	markRare(cmd, "nats-server", "memory-dir", "min-free", "label")
-}
-
-func runDuration(text string) (time.Duration, error) {
-	d, err := parseDuration(text)
-	if err == nil && d < profiles.MinDuration {
-		err = fmt.Errorf("expected at least %v", profiles.MinDuration)
-	}
-	return d, err
-}
-
-// parseReserve parses a size, or a percentage of the volume.
-func parseReserve(text string) (runner.Reserve, error) {
-	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
-		x, err := strconv.ParseFloat(number, 64)
-		if err != nil || !(x > 0 && x < 100) {
-			return runner.Reserve{}, errors.New("expected a percentage between 0% and 100%")
-		}
-		return runner.Reserve{Fraction: x / 100}, nil
-	}
-	size, ok := parseSize(text)
-	if !ok {
-		return runner.Reserve{}, errors.New("expected a size above zero such as 1GiB, or a percentage such as 5%")
-	}
-	return runner.Reserve{Bytes: int64(size)}, nil
 }
 
 func (f *runFlags) addLabel(text string) error {
@@ -198,17 +173,4 @@ func (f *runFlags) runAndReport(
 		saveByDefault(ctx, report.File())
 	}
 	return finalError(writeErr, runExitError(report, f.out.failOn))
-}
-
-// saveByDefault saves the result in the state directory, for when the user's outputs did not.
-// A failure does not affect the exit code, and without a home directory nothing is saved.
-func saveByDefault(ctx context.Context, file results.File) {
-	path, err := saveInStateDir(ctx, file)
-	switch {
-	case errors.Is(err, errNoHome):
-	case err != nil:
-		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
-	default:
-		fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
-	}
 }

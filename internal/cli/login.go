@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -10,8 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine/remote"
-	"storebench/internal/escape"
 	"storebench/internal/nats/monitor"
 )
 
@@ -85,23 +82,4 @@ func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, shared ..
 		*flag.value = cmp.Or(*flag.value, os.Getenv(flag.env))
 	}
 	return true, nil
-}
-
-// cleanCluster is clean for a running cluster.
-func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
-	removed, active, err := remote.Clean(cmd.Context(), login)
-	if cmd.Context().Err() != nil && err != nil {
-		return codeError(exitInterrupted)
-	}
-	out := cmd.OutOrStdout()
-	for _, name := range removed {
-		fmt.Fprintf(out, "removed  stream %s\n", escape.Terminal(name))
-	}
-	for _, name := range active {
-		fmt.Fprintf(out, "kept     stream %s: its check is still running\n", escape.Terminal(name))
-	}
-	if err == nil && len(removed)+len(active) == 0 {
-		fmt.Fprintln(out, "nothing to clean in this account")
-	}
-	return err
 }

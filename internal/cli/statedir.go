@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"storebench/results"
+)
+
+// errNoHome means that there is no default directory of result files, as in a container.
+var errNoHome = errors.New("there is no home directory for result files: set XDG_STATE_HOME")
+
+// runsDir returns the default directory of result files: $XDG_STATE_HOME/storebench/runs, or
+// ~/.local/state/storebench/runs.
+func runsDir() (string, error) {
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "storebench", "runs"), nil
+	}
+	if runtime.GOOS == "windows" {
+		dir, err := os.UserCacheDir()
+		return filepath.Join(dir, "storebench", "runs"), err
+	}
+	home, err := os.UserHomeDir()
+	if err != nil || home == "/" { // what a container runtime sets for a user without one
+		return "", errNoHome
+	}
+	return filepath.Join(home, ".local", "state", "storebench", "runs"), nil
+}
+
+// saveByDefault saves the result in the state directory, for when the user's outputs did not.
+// A failure does not affect the exit code, and without a home directory nothing is saved.
+func saveByDefault(ctx context.Context, file results.File) {
+	path, err := saveInStateDir(ctx, file)
+	switch {
+	case errors.Is(err, errNoHome):
+	case err != nil:
+		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
+	default:
+		fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
+	}
+}
+
+// saveInStateDir saves a result in runsDir and returns its path.
+func saveInStateDir(ctx context.Context, result results.File) (string, error) {
+	dir, err := runsDir()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, result.Recording().ID+".json.zst")
+	return path, saveRun(ctx, path, result)
+}
+
+// resolveRunPath returns the argument, or without one the newest file in runsDir.
+func resolveRunPath(args []string) (string, error) {
+	if len(args) == 1 {
+		return args[0], nil
+	}
+	dir, err := runsDir()
+	if err != nil {
+		return "", err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
+	}
+	names := []string{}
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			names = append(names, e.Name())
+		}
+	}
+	if len(names) == 0 {
+		return "", usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
+	}
+	return filepath.Join(dir, slices.Max(names)), nil // names begin with the time
+}
