@@ -15,34 +15,43 @@ import (
 // helpWidth is the maximum length of a line of help.
 const helpWidth = 80
 
+// The columns at which the descriptions of commands and flags start.
+const (
+	commandColumn = 14
+	flagColumn    = 28
+)
+
 const (
 	helpAllFlag    = "help-all"
 	rareAnnotation = "rare" // marks a flag that only --help-all lists
 )
 
-// flagGroup is a section of a command's help.
-type flagGroup struct {
+// helpSection is a titled list of flags in a command's help.
+type helpSection struct {
 	title string
 	flags []string // in display order
 }
 
-// runGroup is the title of the help section that also gets the flags listed in no other.
-const runGroup = "Run"
+// runSection is the title of the help section that also lists the flags that no section names.
+const runSection = "Run"
 
-// flagGroups are the help sections of the commands that have --help-all.
-var flagGroups = []flagGroup{
+// helpSections are the help sections of the commands that have --help-all.
+var helpSections = []helpSection{
 	{"Workload", slices.Concat([]string{"profile"}, groupFlagNames(), []string{"workload-from"})},
 	{"Connection", loginFlagNames()},
-	{"Server", []string{"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "nats-server"}},
-	{runGroup, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
+	{"Server", []string{
+		"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "nats-server",
+	}},
+	{runSection, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
 	{"Gate", []string{"threshold", "fail-on", "baseline", "fail-on-regression", "fail-fast"}},
 	{"Output", []string{"output", "json", "histogram", "quiet", "verbose", "label", "help", helpAllFlag}},
 }
 
-// addHelpAll groups the flags in the help of cmd, and adds --help-all to list the rare ones too.
+// addHelpAll adds --help-all to cmd. The help of such a command is divided into helpSections, and its plain
+// --help omits the rare flags and the details.
 func addHelpAll(cmd *cobra.Command) {
-	cmd.Flags().BoolFunc(helpAllFlag, "list all flags, with details",
-		func(string) error { return cmd.Flags().Set("help", "true") })
+	requestHelp := func(string) error { return cmd.Flags().Set("help", "true") }
+	cmd.Flags().BoolFunc(helpAllFlag, "list all flags, with details", requestHelp)
 }
 
 // markRare lists the named flags of cmd only under --help-all.
@@ -55,7 +64,7 @@ func markRare(cmd *cobra.Command, names ...string) {
 // writeHelp prints the help of cmd, wrapped at helpWidth.
 func writeHelp(w io.Writer, cmd *cobra.Command) {
 	fmt.Fprintf(w, "%s\n\nUsage:\n", wrapText(cmp.Or(cmd.Long, cmd.Short)))
-	fmt.Fprintln(w, wrap(strings.Fields(cmd.UseLine()), "  ", "      ", ""))
+	fmt.Fprintln(w, wrapper{firstPrefix: "  ", indent: "      "}.join(strings.Fields(cmd.UseLine())))
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "  %s COMMAND\n", cmd.CommandPath())
 	}
@@ -69,70 +78,106 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
+// helpRow is an entry in a list of commands or flags.
+type helpRow struct{ term, description string }
+
 // writeCommands prints the subcommands of cmd by group.
 func writeCommands(w io.Writer, cmd *cobra.Command) {
-	for _, group := range append(slices.Clone(cmd.Groups()), &cobra.Group{Title: "Commands:"}) {
-		var rows [][2]string
+	ungrouped := &cobra.Group{ID: "", Title: "Commands:"}
+	for _, group := range append(slices.Clone(cmd.Groups()), ungrouped) {
+		var rows []helpRow
 		for _, sub := range cmd.Commands() {
 			if sub.GroupID == group.ID && sub.IsAvailableCommand() {
-				rows = append(rows, [2]string{sub.Name(), sub.Short})
+				rows = append(rows, helpRow{sub.Name(), sub.Short})
 			}
 		}
-		writeSection(w, group.Title, rows, 14)
+		writeSection(w, group.Title, rows, commandColumn)
 	}
 }
 
-// writeFlags prints the visible flags, in flagGroups sections if the command has --help-all.
+// writeFlags prints the visible flags: in helpSections if the command has --help-all, and otherwise in one list.
 func writeFlags(w io.Writer, flags *pflag.FlagSet) {
-	groups, short := flagGroups, !flags.Changed(helpAllFlag)
 	if flags.Lookup(helpAllFlag) == nil {
-		groups, short = []flagGroup{{title: "Flags"}}, false
+		rows := flagRows(flags, flagsOutside(flags, nil), false)
+		writeSection(w, "Flags:", rows, flagColumn)
+		return
 	}
-	for _, group := range groups {
-		names := slices.Clone(group.flags)
-		if group.title == runGroup || len(groups) == 1 {
-			flags.VisitAll(func(f *pflag.Flag) {
-				if !slices.ContainsFunc(groups, func(g flagGroup) bool { return slices.Contains(g.flags, f.Name) }) {
-					names = append(names, f.Name)
-				}
-			})
+	brief := !flags.Changed(helpAllFlag)
+	for _, section := range helpSections {
+		names := section.flags
+		if section.title == runSection {
+			names = slices.Concat(names, flagsOutside(flags, helpSections))
 		}
-		var rows [][2]string
-		for _, name := range names {
-			f := flags.Lookup(name)
-			if f == nil || f.Hidden {
-				continue
-			}
-			if _, rare := f.Annotations[rareAnnotation]; !short || !rare && name != "help" {
-				rows = append(rows, flagRow(f, short))
-			}
-		}
-		writeSection(w, group.title+":", rows, 28)
+		writeSection(w, section.title+":", flagRows(flags, names, brief), flagColumn)
 	}
 }
 
-// flagRow returns the synopsis and the description of f. A short one has only the first line of its usage.
-func flagRow(f *pflag.Flag, short bool) [2]string {
-	value, usage := flagUsage(f)
-	if short {
+// flagsOutside returns the sorted names of the flags that none of the sections lists.
+func flagsOutside(flags *pflag.FlagSet, sections []helpSection) []string {
+	var listed, outside []string
+	for _, section := range sections {
+		listed = append(listed, section.flags...)
+	}
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(listed, f.Name) {
+			outside = append(outside, f.Name)
+		}
+	})
+	return outside
+}
+
+// flagRows returns a row for each named flag that exists and is visible. Brief help omits the rare flags and
+// --help itself.
+func flagRows(flags *pflag.FlagSet, names []string, brief bool) []helpRow {
+	var rows []helpRow
+	for _, name := range names {
+		f := flags.Lookup(name)
+		if f == nil || f.Hidden {
+			continue
+		}
+		_, rare := f.Annotations[rareAnnotation]
+		onlyInFullHelp := rare || name == "help"
+		if brief && onlyInFullHelp {
+			continue
+		}
+		rows = append(rows, flagRow(f, brief))
+	}
+	return rows
+}
+
+// zeroDefaults are the default values that the help does not print.
+var zeroDefaults = []string{"", "0", "0s", "false", "[]"}
+
+// flagRow returns the synopsis and the description of f.
+//
+// In a flag's usage, a word in backquotes is the placeholder of its value, and a newline marks where the
+// details begin. The newline itself is never printed. The usage "message `SIZE`\n; 1K is 1000" gives:
+//
+//	--size SIZE   message SIZE               (brief)
+//	--size SIZE   message SIZE; 1K is 1000   (otherwise)
+func flagRow(f *pflag.Flag, brief bool) helpRow {
+	placeholder, usage := flagUsage(f)
+	if brief {
 		usage, _, _ = strings.Cut(usage, "\n")
 	}
 	usage = strings.ReplaceAll(usage, "\n", "")
+	if !slices.Contains(zeroDefaults, f.DefValue) {
+		usage += " (default " + f.DefValue + ")"
+	}
+
 	synopsis := "--" + f.Name
 	if f.Shorthand != "" {
 		synopsis = "-" + f.Shorthand + ", " + synopsis
 	}
-	if f.NoOptDefVal == "" {
-		synopsis += " " + value
+	if needsValue := f.NoOptDefVal == ""; needsValue {
+		synopsis += " " + placeholder
 	}
-	if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
-	}
-	return [2]string{synopsis, usage}
+	return helpRow{synopsis, usage}
 }
 
-// flagUsage returns the placeholder of f's value, such as LIST, and its description. A description
-// that begins with the placeholder spells it out, so that the help does not repeat it.
+// flagUsage returns the placeholder of f's value, such as LIST, and f's description. A placeholder at the
+// start of the description is replaced by ordinary words, so that the help reads "--streams N  number of
+// streams" rather than "--streams N  N streams".
 func flagUsage(f *pflag.Flag) (placeholder, usage string) {
 	placeholder, usage = pflag.UnquoteUsage(f)
 	if rest, ok := strings.CutPrefix(usage, placeholder+" "); ok {
@@ -142,77 +187,96 @@ func flagUsage(f *pflag.Flag) (placeholder, usage string) {
 	return placeholder, usage
 }
 
-// writeSection prints rows of a term and its description, which starts at the given column.
-func writeSection(w io.Writer, title string, rows [][2]string, column int) {
+// writeSection prints a title and its rows, unless there are none. The descriptions start at the given column.
+// A term that is too long for the space before that column gets a line of its own.
+func writeSection(w io.Writer, title string, rows []helpRow, column int) {
 	if len(rows) == 0 {
 		return
 	}
 	fmt.Fprintf(w, "\n%s\n", title)
+	const margin = "  " // on both sides of a term
+	termWidth := column - 2*len(margin)
 	indent := strings.Repeat(" ", column)
 	for _, row := range rows {
-		first := fmt.Sprintf("  %-*s  ", column-4, row[0])
-		if len(first) > column {
-			fmt.Fprintf(w, "  %s\n", row[0])
-			first = indent
+		prefix := margin + fmt.Sprintf("%-*s", termWidth, row.term) + margin
+		if len(prefix) > column {
+			fmt.Fprintln(w, margin+row.term)
+			prefix = indent
 		}
-		fmt.Fprintln(w, wrap(strings.Fields(row[1]), first, indent, ""))
+		fmt.Fprintln(w, wrapper{firstPrefix: prefix, indent: indent}.join(strings.Fields(row.description)))
 	}
 }
 
-// wrapText reflows the paragraphs that have a line over helpWidth. Indented lines, as in
-// lists and tables, are wrapped one by one.
+// wrapText wraps each paragraph of text at helpWidth.
 func wrapText(text string) string {
 	paragraphs := strings.Split(strings.TrimSpace(text), "\n\n")
 	for i, paragraph := range paragraphs {
-		lines := strings.Split(paragraph, "\n")
-		if !slices.ContainsFunc(lines, tooWide) {
-			continue
-		}
-		if !strings.Contains("\n"+paragraph, "\n ") {
-			lines = []string{strings.Join(lines, " ")}
-		}
-		for j, line := range lines {
-			if tooWide(line) {
-				lines[j] = wrap(strings.Fields(line), indentOf(line), indentOf(line), "")
-			}
-		}
-		paragraphs[i] = strings.Join(lines, "\n")
+		paragraphs[i] = wrapParagraph(paragraph)
 	}
 	return strings.Join(paragraphs, "\n\n")
 }
 
-// wrapExamples continues long shell commands with a backslash, before a flag or a pipe.
-func wrapExamples(text string) string {
-	lines := strings.Split(text, "\n")
+// wrapParagraph reflows a paragraph if one of its lines is too wide. A paragraph with indented lines is a list
+// or a table, whose lines are wrapped one by one instead.
+func wrapParagraph(paragraph string) string {
+	lines := strings.Split(paragraph, "\n")
+	if !slices.ContainsFunc(lines, tooWide) {
+		return paragraph
+	}
+	isIndented := func(line string) bool { return strings.HasPrefix(line, " ") }
+	if !slices.ContainsFunc(lines, isIndented) {
+		lines = []string{strings.Join(lines, " ")}
+	}
 	for i, line := range lines {
 		if tooWide(line) {
-			parts := strings.NewReplacer(" -", "\n-", " | ", "\n| ").Replace(strings.TrimSpace(line))
-			lines[i] = wrap(strings.Split(parts, "\n"), indentOf(line), indentOf(line)+"    ", ` \`)
+			indent := indentOf(line)
+			lines[i] = wrapper{firstPrefix: indent, indent: indent}.join(strings.Fields(line))
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
-// wrap joins words into lines of at most helpWidth. The first line starts with first and the
-// others with indent; all but the last end with continuation.
-func wrap(words []string, first, indent, continuation string) string {
-	var b strings.Builder
-	line := first
+// wrapExamples continues long shell commands with a backslash, before a flag or a pipe.
+func wrapExamples(text string) string {
+	markBreakPoints := strings.NewReplacer(" -", "\n-", " | ", "\n| ")
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if tooWide(line) {
+			parts := strings.Split(markBreakPoints.Replace(strings.TrimSpace(line)), "\n")
+			indent := indentOf(line)
+			lines[i] = wrapper{firstPrefix: indent, indent: indent + "    ", continuation: ` \`}.join(parts)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// wrapper lays out words in lines of at most helpWidth.
+type wrapper struct {
+	firstPrefix  string // starts the first line
+	indent       string // starts the other lines
+	continuation string // ends all lines but the last
+}
+
+// join returns the words, separated by spaces or line breaks.
+func (w wrapper) join(words []string) string {
+	var finished strings.Builder
+	line := w.firstPrefix
 	for i, word := range words {
 		switch {
 		case i == 0:
 			line += word
-		case tooWide(line + " " + word + continuation):
-			b.WriteString(line + continuation + "\n")
-			line = indent + word
+		case tooWide(line + " " + word + w.continuation):
+			finished.WriteString(line + w.continuation + "\n")
+			line = w.indent + word
 		default:
 			line += " " + word
 		}
 	}
-	return b.String() + line
+	return finished.String() + line
 }
 
 // tooWide reports whether line exceeds helpWidth.
 func tooWide(line string) bool { return utf8.RuneCountInString(line) > helpWidth }
 
+// indentOf returns the leading spaces of line.
 func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " "))] }
