@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -12,8 +13,11 @@ import (
 	"storebench/internal/sys/volume"
 )
 
+// cleanFlags are the flags of clean.
+type cleanFlags struct{ login loginFlags }
+
 func newClean() *cobra.Command {
-	var login loginFlags
+	f := &cleanFlags{}
 	cmd := &cobra.Command{
 		Use:   "clean DIR | nats://HOST",
 		Short: "Remove the scratch directories or streams of killed runs",
@@ -35,50 +39,65 @@ that account. They are recognized by their name, subject and metadata.`,
   storebench clean nats://nats:4222
   storebench clean /var/lib/nats/storebench-20261222T101500Z-1a2b`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			switch ofCluster, err := login.selectsCluster(cmd, args); {
-			case err != nil:
-				return err
-			case ofCluster:
-				return cleanCluster(cmd, login.Login)
-			case len(args) == 0:
-				return usagef("missing DIR: pass a directory, nats://HOST or --context")
-			}
-			out := cmd.OutOrStdout()
-			unmounted, err := removeAbandoned(out)
-			if err != nil {
-				return err
-			}
-			cleaned, err := runner.Clean(cmd.Context(), args[0], func(old volume.Leftover) {
-				if old.Foreign {
-					fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(old.Path), old.Owner)
-				}
-			})
-			for _, c := range cleaned {
-				var ofRun string
-				if c.RunID != "" {
-					ofRun = " of run " + escape.Terminal(c.RunID)
-				}
-				if c.Err != nil {
-					fmt.Fprintf(out, "kept     %s%s: %s\n", escape.Terminal(c.Path), ofRun, errorText(c.Err))
-					continue
-				}
-				fmt.Fprintf(out, "removed  %s%s\n", escape.Terminal(c.Path), ofRun)
-			}
-			if err == nil && len(cleaned) == 0 && !unmounted {
-				fmt.Fprintf(out, "nothing to clean in %s\n", escape.Terminal(args[0]))
-			}
-			if err != nil && cmd.Context().Err() != nil {
-				return codeError(exitInterrupted)
-			}
-			return err
-		},
+		RunE: f.run,
 	}
-	login.addTo(cmd)
+	f.login.addTo(cmd)
 	return cmd
 }
 
-// cleanCluster is clean for a running cluster.
+func (f *cleanFlags) run(cmd *cobra.Command, args []string) error {
+	forCluster, err := f.login.selectsCluster(cmd, args)
+	switch {
+	case err != nil:
+		return err
+	case forCluster:
+		return cleanCluster(cmd, f.login.Login)
+	case len(args) == 0:
+		return usagef("missing DIR: pass a directory, nats://HOST or --context")
+	}
+	return cleanDirectory(cmd, args[0])
+}
+
+// cleanDirectory unmounts abandoned simulated volumes, and removes the scratch directories that killed runs
+// left in dir.
+func cleanDirectory(cmd *cobra.Command, dir string) error {
+	out := cmd.OutOrStdout()
+	unmounted, err := unmountAbandoned(out)
+	if err != nil {
+		return err
+	}
+	announceForeign := func(leftover volume.Leftover) {
+		if leftover.Foreign {
+			fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(leftover.Path), leftover.Owner)
+		}
+	}
+	cleaned, err := runner.Clean(cmd.Context(), dir, announceForeign)
+	for _, result := range cleaned {
+		printCleanResult(out, result)
+	}
+	if err == nil && len(cleaned) == 0 && !unmounted {
+		fmt.Fprintf(out, "nothing to clean in %s\n", escape.Terminal(dir))
+	}
+	if err != nil && cmd.Context().Err() != nil {
+		return codeError(exitInterrupted)
+	}
+	return err
+}
+
+// printCleanResult prints that a scratch directory was removed, or why it was kept.
+func printCleanResult(out io.Writer, result runner.CleanResult) {
+	name := escape.Terminal(result.Path)
+	if result.RunID != "" {
+		name += " of run " + escape.Terminal(result.RunID)
+	}
+	if result.Err != nil {
+		fmt.Fprintf(out, "kept     %s: %s\n", name, errorText(result.Err))
+		return
+	}
+	fmt.Fprintf(out, "removed  %s\n", name)
+}
+
+// cleanCluster removes the streams that killed checks left in the account of login.
 func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
 	removed, active, err := remote.Clean(cmd.Context(), login)
 	if cmd.Context().Err() != nil && err != nil {

@@ -21,12 +21,17 @@ import (
 	"storebench/internal/volumetype"
 )
 
+// simulateFlags are the flags of simulate.
+type simulateFlags struct {
+	faults     []string
+	model      modelFlags
+	fileSystem string
+	size       units.Size
+	interval   time.Duration // between lines of I/O counts
+}
+
 func newSimulate() *cobra.Command {
-	var faults []string
-	var model modelFlags
-	var fs string
-	size := units.Size(1 << 30)
-	interval := time.Second
+	f := &simulateFlags{}
 	cmd := &cobra.Command{
 		Use:   "simulate MOUNTPOINT",
 		Short: "Mount a volume with injected faults (Linux, root)",
@@ -59,45 +64,56 @@ Faults:
   storebench simulate /mnt/slow --fs xfs --size 2GiB --fault "stall 5s every 8s" --fault "iops 500"
   storebench simulate /mnt/slow --model gp2 --volume-size 100GiB --burst-balance 0 --fault "write 1ms"`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			modelFaults, description, err := model.faults(cmd)
-			if err != nil {
-				return asUsage(err)
-			}
-			parsed, err := faultfs.ParseBlockFaults(append(modelFaults, faults...)...)
-			if err != nil {
-				return usagef("--%w (see: %s --help)", err, cmd.CommandPath())
-			}
-			config := faultfs.BlockConfig{Size: int64(size), FS: fs, Dir: ".", WorldWritable: true, Faults: parsed}
-			if err := config.Check(); err != nil {
-				return asUsage(err)
-			}
-			if _, err := removeAbandoned(cmd.ErrOrStderr()); err != nil {
-				return err
-			}
-			if err := enterMountPoint(args[0]); err != nil {
-				return asUsage(err)
-			}
-			if interval <= 0 {
-				return usagef("--interval %v: expected a positive duration", interval)
-			}
-			if err := faultfs.CanBlock(fs); err != nil {
-				return fmt.Errorf("cannot create a simulated volume: %w", err)
-			}
-			fmt.Fprint(cmd.ErrOrStderr(), description)
-			return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), interval, config)
-		},
+		RunE: f.run,
 	}
-	cmd.Flags().StringArrayVar(&faults, "fault", nil, "inject a `FAULT` from the list above (repeatable)")
-	model.addTo(cmd)
-	cmd.Flags().StringVar(&fs, "fs", "ext4", "file system `TYPE`: ext4, xfs or btrfs")
-	cmd.Flags().TextVar(&size, "size", size, "`SIZE` of the disk, at least 300MiB for xfs and 110MiB for btrfs; only written data takes memory")
-	cmd.Flags().DurationVar(&interval, "interval", interval, "`TIME` between lines of I/O counts")
+	flags := cmd.Flags()
+	flags.StringArrayVar(&f.faults, "fault", nil, "inject a `FAULT` from the list above (repeatable)")
+	f.model.addTo(cmd)
+	flags.StringVar(&f.fileSystem, "fs", "ext4", "file system `TYPE`: ext4, xfs or btrfs")
+	flags.TextVar(&f.size, "size", units.Size(1<<30),
+		"`SIZE` of the disk, at least 300MiB for xfs and 110MiB for btrfs; only written data takes memory")
+	flags.DurationVar(&f.interval, "interval", time.Second, "`TIME` between lines of I/O counts")
 	return cmd
 }
 
-// removeAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
-func removeAbandoned(out io.Writer) (removed bool, err error) {
+func (f *simulateFlags) run(cmd *cobra.Command, args []string) error {
+	modelFaults, modelDescription, err := f.model.faults(cmd)
+	if err != nil {
+		return asUsage(err)
+	}
+	faults, err := faultfs.ParseBlockFaults(append(modelFaults, f.faults...)...)
+	if err != nil {
+		// The error begins with "fault", which the dashes turn into the name of the flag.
+		return usagef("--%w (see: %s --help)", err, cmd.CommandPath())
+	}
+	config := faultfs.BlockConfig{
+		Size:          int64(f.size),
+		FS:            f.fileSystem,
+		Dir:           ".", // see enterMountPoint
+		WorldWritable: true,
+		Faults:        faults,
+	}
+	if err := config.Check(); err != nil {
+		return asUsage(err)
+	}
+	if _, err := unmountAbandoned(cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	if err := enterMountPoint(args[0]); err != nil {
+		return asUsage(err)
+	}
+	if f.interval <= 0 {
+		return usagef("--interval %v: expected a positive duration", f.interval)
+	}
+	if err := faultfs.CanBlock(f.fileSystem); err != nil {
+		return fmt.Errorf("cannot create a simulated volume: %w", err)
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), modelDescription)
+	return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), f.interval, config)
+}
+
+// unmountAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
+func unmountAbandoned(out io.Writer) (unmountedAny bool, err error) {
 	dirs, err := faultfs.RemoveOrphans()
 	for _, dir := range dirs {
 		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", escape.Terminal(dir))
@@ -105,23 +121,25 @@ func removeAbandoned(out io.Writer) (removed bool, err error) {
 	return len(dirs) > 0, err
 }
 
-// enterMountPoint changes into dir, so that a later change to its path cannot redirect the mount.
-// It refuses a symlink in the path, which another user may have made. dir must be empty: the mount
-// would hide its files, and a server would write new ones to memory.
+// enterMountPoint makes dir the working directory, so that a later change to its path cannot redirect the
+// mount. It refuses a path that contains a symlink, which another user may have made. dir must be empty,
+// because the mount would hide its files, and a server that uses them would then write to memory.
 func enterMountPoint(dir string) error {
+	unusable := func(err error) error { return fmt.Errorf("mount point: %w (expected an empty directory)", err) }
 	path, err := filepath.Abs(dir)
-	if err == nil {
-		err = os.Chdir(path)
-	}
-	var entries []os.DirEntry
-	if err == nil {
-		entries, err = os.ReadDir(".")
-	}
 	if err != nil {
-		return fmt.Errorf("mount point: %w (expected an empty directory)", err)
+		return unusable(err)
 	}
-	if entered, _ := syscall.Getwd(); entered != path {
-		return fmt.Errorf("mount point %s is reached through a symlink: specify %s if that is what you mean", dir, entered)
+	if err := os.Chdir(path); err != nil {
+		return unusable(err)
+	}
+	entries, err := os.ReadDir(".")
+	if err != nil {
+		return unusable(err)
+	}
+	if realPath, _ := syscall.Getwd(); realPath != path {
+		return fmt.Errorf("mount point %s is reached through a symlink: specify %s if that is what you mean",
+			dir, realPath)
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" {
@@ -133,23 +151,20 @@ func enterMountPoint(dir string) error {
 
 // simulate mounts a volume with faults until ctx is done. It reads commands from in, and prints
 // I/O counts to out at each interval.
-func simulate(ctx context.Context, in io.Reader, out io.Writer, interval time.Duration, config faultfs.BlockConfig) (err error) {
+func simulate(
+	ctx context.Context, in io.Reader, out io.Writer, interval time.Duration, config faultfs.BlockConfig,
+) (err error) {
 	volume, err := faultfs.NewBlock(ctx, config)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, volume.Close()) }()
-	fmt.Fprintf(out, "%s is mounted on %s (%s); press Ctrl-C to unmount\n", volume.Device(), volume.Path(), faultText(config.Faults))
-	lines := make(chan string)
-	signal.Ignore(sigTTIN)
-	go func() {
-		for ctx.Err() == nil && errors.Is(readCommands(ctx, in, lines), syscall.EIO) {
-			time.Sleep(time.Second)
-		}
-	}()
+	fmt.Fprintf(out, "%s is mounted on %s (%s); press Ctrl-C to unmount\n",
+		volume.Device(), volume.Path(), faultText(config.Faults))
+	commands := startReadingCommands(ctx, in)
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	last, err := volume.Counts() // excludes the I/O of mkfs and mount
+	previousCounts, err := volume.Counts() // so that the first line excludes the I/O of mkfs and mount
 	if err != nil {
 		return err
 	}
@@ -157,31 +172,48 @@ func simulate(ctx context.Context, in io.Reader, out io.Writer, interval time.Du
 		select {
 		case <-ctx.Done():
 			return nil
-		case line := <-lines:
-			if strings.TrimSpace(line) == "powercut" {
-				if err := cutPower(ctx, volume, out); err != nil {
-					return err
-				}
-				continue
+		case line := <-commands:
+			if strings.TrimSpace(line) != "powercut" {
+				setFaults(volume, out, line)
+			} else if err := cutPower(ctx, volume, out); err != nil {
+				return err
 			}
-			setFaults(volume, out, line)
 		case <-tick.C:
-			now, err := volume.Counts()
+			counts, err := volume.Counts()
 			if err != nil {
 				return err
 			}
-			printCounts(out, now.Sub(last))
-			last = now
+			printCounts(out, counts.Sub(previousCounts))
+			previousCounts = counts
 		}
 	}
+}
+
+// startReadingCommands returns a channel with the lines of in. The channel is never closed.
+//
+// While the process is a background job, reading from its terminal fails with EIO; see sigTTIN. The read is
+// then retried every second, so that commands work once the job is in the foreground.
+func startReadingCommands(ctx context.Context, in io.Reader) <-chan string {
+	lines := make(chan string)
+	signal.Ignore(sigTTIN)
+	go func() {
+		for ctx.Err() == nil {
+			err := sendLines(ctx, in, lines)
+			if !errors.Is(err, syscall.EIO) {
+				return
+			}
+			time.Sleep(time.Second)
+		}
+	}()
+	return lines
 }
 
 // sigTTIN is Linux's SIGTTIN, which stops a background process that reads from its terminal. If it
 // is ignored, the read fails with EIO instead.
 const sigTTIN = syscall.Signal(21)
 
-// readCommands sends the lines of in to lines until in or ctx ends.
-func readCommands(ctx context.Context, in io.Reader, lines chan<- string) error {
+// sendLines sends the lines of in to lines until in or ctx ends.
+func sendLines(ctx context.Context, in io.Reader, lines chan<- string) error {
 	scan := bufio.NewScanner(in)
 	for scan.Scan() {
 		select {
@@ -199,7 +231,8 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	err := volume.PowerCut(ctx)
 	switch {
 	case errors.Is(err, syscall.EBUSY):
-		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n", escape.Terminal(volume.Path()))
+		fmt.Fprintf(out, "powercut refused: %s is in use; kill -9 the processes that use it (see fuser -vm %[1]s)\n",
+			escape.Terminal(volume.Path()))
 	case err != nil:
 		return fmt.Errorf("recover the volume after the power loss: %w", err)
 	default:
@@ -208,11 +241,13 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	return nil
 }
 
-// setFaults replaces the faults with those in line, unless it is invalid.
+// setFaults replaces the volume's faults with the semicolon-separated ones in line, and prints the outcome. An
+// invalid line changes nothing.
 func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 	var texts []string
 	for text := range strings.SplitSeq(line, ";") {
-		if text = strings.TrimSpace(text); text != "" {
+		text = strings.TrimSpace(text)
+		if text != "" {
 			texts = append(texts, text)
 		}
 	}
@@ -256,13 +291,15 @@ type modelFlags struct {
 }
 
 func (m *modelFlags) addTo(cmd *cobra.Command) {
-	m.size, m.balance = 100<<30, 100
-	cmd.Flags().StringVar(&m.name, "model", "", "apply the published limits of a cloud volume `TYPE`, such as gp2")
-	cmd.Flags().TextVar(&m.size, "volume-size", m.size, "with --model: provisioned `SIZE`, which determines the limits; independent of --size")
-	cmd.Flags().IntVar(&m.balance, "burst-balance", m.balance, "with --model: initial burst credit in `PERCENT`; 0 is exhausted")
+	flags := cmd.Flags()
+	flags.StringVar(&m.name, "model", "", "apply the published limits of a cloud volume `TYPE`, such as gp2")
+	flags.TextVar(&m.size, "volume-size", units.Size(100<<30),
+		"with --model: provisioned `SIZE`, which determines the limits; independent of --size")
+	flags.IntVar(&m.balance, "burst-balance", 100, "with --model: initial burst credit in `PERCENT`; 0 is exhausted")
 }
 
-// faults returns the faults that implement --model, and a description of their source.
+// faults returns the faults that implement --model, in the notation of --fault, and a description of their
+// source. Both are empty without --model.
 func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, description string, err error) {
 	if !cmd.Flags().Changed("model") {
 		for _, name := range []string{"volume-size", "burst-balance"} {
@@ -275,30 +312,32 @@ func (m *modelFlags) faults(cmd *cobra.Command) (texts []string, description str
 	if m.balance < 0 || m.balance > 100 {
 		return nil, "", fmt.Errorf("--burst-balance %d: expected a percentage from 0 to 100", m.balance)
 	}
-	kind, err := volumetype.Find(m.name)
+	model, err := volumetype.Find(m.name)
 	if err != nil {
 		return nil, "", fmt.Errorf("--model: %w", err)
 	}
-	limits, err := kind.At(int64(m.size))
+	limits, err := model.At(int64(m.size))
 	if err == nil {
-		err = volumetype.CheckModel(kind, limits)
+		err = volumetype.CheckModel(model, limits)
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("--model %s --volume-size %v: %w", kind.Name, m.size, err)
+		return nil, "", fmt.Errorf("--model %s --volume-size %v: %w", model.Name, m.size, err)
 	}
-	return volumetype.Faults(limits, m.balance), m.describe(kind, limits), nil
+	return volumetype.Faults(limits, m.balance), m.describe(model, limits), nil
 }
 
 // describe returns the model's source and limitations.
-func (m *modelFlags) describe(kind volumetype.Type, l volumetype.Limits) string {
-	name := kind.Title
-	if l.Name != "" {
-		name += " " + l.Name
+func (m *modelFlags) describe(model volumetype.Type, limits volumetype.Limits) string {
+	name := model.Title
+	if limits.Name != "" {
+		name += " " + limits.Name
 	}
-	source := kind.Sources[0]
-	text := fmt.Sprintf("%s, %v provisioned: published IOPS and throughput (%s, %s)\n", name, m.size, source.URL, source.Date)
-	if kind.Note != "" {
-		text += strings.TrimSuffix(kind.Note, ".") + "\n"
+	source := model.Sources[0]
+	text := fmt.Sprintf("%s, %v provisioned: published IOPS and throughput (%s, %s)\n",
+		name, m.size, source.URL, source.Date)
+	if model.Note != "" {
+		text += strings.TrimSuffix(model.Note, ".") + "\n"
 	}
-	return text + "Latency is not modeled, because vendors publish only bounds. Add it with, for example, --fault \"write 1ms\"\n"
+	return text + "Latency is not modeled, because vendors publish only bounds. " +
+		"Add it with, for example, --fault \"write 1ms\"\n"
 }
