@@ -18,26 +18,34 @@ import (
 	"storebench/internal/units"
 )
 
-// Line limits for output that is not a terminal. With the lines that end a run, they
-// keep stderr to about ten lines.
+// Line limits for output that is not a terminal. Together with the lines that end a run, they keep stderr to
+// about ten lines.
 const (
 	maxProgressLines = 5
-	maxLines         = 8
+	maxLines         = 8 // of progress and notes together; a note that is not an incident may exceed it
 )
+
+// redrawInterval is the time between updates of the progress line on a terminal.
+const redrawInterval = 100 * time.Millisecond
+
+// defaultColumns is the width of a terminal that does not report its size.
+const defaultColumns = 80
 
 // progressView shows the progress of a run on stderr: one updating line on a terminal, a few lines
 // elsewhere, and only notes if quiet. observe and end must be called from one goroutine.
 type progressView struct {
 	out   *os.File
 	quiet bool
-	// redraws is set on a terminal. Only draw writes there, so a terminal that has stopped its output (Ctrl-S)
-	// cannot block the run.
+	// redraws is set if out is a terminal and quiet is not set. Then only the draw goroutine writes to out, so
+	// that a terminal that has stopped its output (Ctrl-S) cannot block the run.
 	redraws bool
 	drawing sync.WaitGroup
 	ended   chan struct{}
 
-	lines, progressLines int       // printed so far, unless redraws is set
-	lastLine             time.Time // of the last progress line
+	// These are used only if redraws is not set.
+	lines          int       // lines printed so far, including notes
+	progressLines  int       // progress lines printed so far
+	lastProgressAt time.Time // when the last progress line was printed
 
 	mu    sync.Mutex // guards the following, and is never held during a write
 	state progressState
@@ -46,9 +54,10 @@ type progressView struct {
 
 // progressState is what the progress line shows.
 type progressState struct {
-	step     string    // or a status message
-	from, to time.Time // start of the first round and estimated end of the run; to is zero without an estimate
-	live     activity.Reading
+	step         string    // name of the running step, or a status message
+	start        time.Time // of the first round
+	estimatedEnd time.Time // of the run; zero while a status message is shown
+	live         activity.Reading
 }
 
 // newProgress starts a progress display with an initial message.
@@ -64,16 +73,12 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 
 // observe displays a progress event of the runner: a note, a status or a new time estimate.
 func (v *progressView) observe(p runner.Progress) {
-	p.Step, p.Note = escape.Terminal(p.Step), escape.Terminal(p.Note) // they may quote file names and errors
+	// Both texts may quote file names and errors.
+	p.Step = escape.Terminal(p.Step)
+	p.Note = escape.Terminal(p.Note)
 	switch {
-	case p.Note != "" && v.redraws:
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		v.notes = append(v.notes, p.Note)
 	case p.Note != "":
-		if !p.Incident || v.lines < maxLines {
-			v.println(p.Note)
-		}
+		v.showNote(p.Note, p.Incident)
 	case p.Rounds == 0: // no round is running
 		v.setStatus("%s", p.Step)
 	default:
@@ -84,18 +89,32 @@ func (v *progressView) observe(p runner.Progress) {
 	}
 }
 
+// showNote prints a note, or queues it for draw. Beyond maxLines, the note of an incident is dropped, because
+// the report repeats it.
+func (v *progressView) showNote(note string, isIncident bool) {
+	if v.redraws {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.notes = append(v.notes, note)
+		return
+	}
+	if !isIncident || v.lines < maxLines {
+		v.println(note)
+	}
+}
+
 // setEstimate records the current step and the estimated end of the run, and returns the new state.
 func (v *progressView) setEstimate(p runner.Progress) progressState {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.state.from.IsZero() {
-		v.state.from = time.Now()
+	if v.state.start.IsZero() {
+		v.state.start = time.Now()
 	}
 	if p.Done {
 		v.state.live = activity.Reading{}
 	}
 	v.state.step = p.Step
-	v.state.to = time.Now().Add(p.Remaining)
+	v.state.estimatedEnd = time.Now().Add(p.Remaining)
 	return v.state
 }
 
@@ -110,23 +129,27 @@ func (v *progressView) setLive(reading activity.Reading) {
 func (v *progressView) setStatus(format string, args ...any) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.state = progressState{step: fmt.Sprintf(format, args...), from: v.state.from}
+	v.state = progressState{step: fmt.Sprintf(format, args...), start: v.state.start}
 }
 
-// printProgress prints a line at the first round, and spreads the rest evenly over the time left.
+// printProgress prints a progress line if one is due. The first is due at once. The remaining lines are spread
+// evenly until the estimated end of the run, at least a second apart.
 func (v *progressView) printProgress(state progressState) {
-	remaining := min(maxProgressLines-v.progressLines, maxLines-v.lines)
-	if remaining <= 0 {
+	linesLeft := min(maxProgressLines-v.progressLines, maxLines-v.lines)
+	if linesLeft <= 0 {
 		return
 	}
-	interval := max(time.Second, state.to.Sub(v.lastLine)/time.Duration(remaining+1))
-	if v.progressLines > 0 && time.Since(v.lastLine) < interval {
-		return
+	if v.progressLines > 0 {
+		timeToCover := state.estimatedEnd.Sub(v.lastProgressAt)
+		interval := max(time.Second, timeToCover/time.Duration(linesLeft+1))
+		if time.Since(v.lastProgressAt) < interval {
+			return
+		}
 	}
-	long, _ := state.estimate()
-	v.println(long + state.step)
+	estimate, _ := state.estimate()
+	v.println(estimate + state.step)
 	v.progressLines++
-	v.lastLine = time.Now()
+	v.lastProgressAt = time.Now()
 }
 
 func (v *progressView) println(line string) {
@@ -140,7 +163,7 @@ func (v *progressView) draw() {
 	shown := ""
 	for ended := false; !ended; {
 		select {
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(redrawInterval):
 		case <-v.ended:
 			ended = true
 		}
@@ -165,62 +188,81 @@ func (v *progressView) takeUpdate() (progressState, []string) {
 	return v.state, notes
 }
 
-// width returns the columns that the line may use. A wrapped line could not be erased, so an echoed ^C must fit too.
+// width returns the number of columns that the progress line may use. It leaves room for an echoed ^C, because
+// a line that has wrapped cannot be erased.
 func (v *progressView) width() int {
 	columns, _, err := term.GetSize(int(v.out.Fd()))
 	if err != nil || columns == 0 {
-		columns = 80
+		columns = defaultColumns
 	}
 	return max(1, columns-len("^C"))
 }
 
-// end removes the line and waits until drawing has stopped, which would otherwise erase later output.
+// end erases the progress line. It waits for draw to return, which could otherwise erase later output.
 func (v *progressView) end() {
 	close(v.ended)
 	v.drawing.Wait()
 	progressShown.Store(false)
 }
 
-// estimate returns two forms of the start of a progress line, with the time left.
+// estimate returns the start of a progress line in two lengths, such as " 60%  about 40s left: " and
+// "40s left: ".
 func (s progressState) estimate() (long, short string) {
-	left := max(time.Second, time.Until(s.to))
-	elapsed := time.Since(s.from)
+	left := max(time.Second, time.Until(s.estimatedEnd))
+	elapsed := time.Since(s.start)
 	percent := min(99, 100*float64(elapsed)/float64(elapsed+left))
 	short = fmt.Sprintf("%v left: ", left.Round(time.Second))
 	return fmt.Sprintf("%3.0f%%  about %s", percent, short), short
 }
 
-// line returns the most detailed progress line that fits in width columns.
+// line returns the most detailed progress line that fits in width columns. With less and less space:
+//
+//	 60%  about 40s left: workload  1,000 msg/s, mean 2.00 ms, max 1.00 s
+//	40s left: workload  1,000 msg/s, mean 2.00 ms, max 1.00 s
+//	40s left: workload  1,000 msg/s, mean 2.00 ms
+//	workload  1,000 msg/s, mean 2.00 ms
+//	workload  1,000 msg/s
+//	workload
 func (s progressState) line(width int) string {
-	if s.to.IsZero() {
+	if s.estimatedEnd.IsZero() {
 		return text.Snip(s.step, width, "…")
 	}
-	// The form of the estimate does not depend on the reading, so that the step does not move between updates.
-	const readingWidth, minStepWidth = 40, 10
+	const (
+		readingWidth = 40 // columns reserved for the rate and the latencies
+		minStepWidth = 10 // a step's name is not truncated below this, unless it stands alone
+	)
 	columns := text.StringWidthWithoutEscSequences
-	estimate, short := s.estimate()
+
+	// The choice of estimate ignores the actual reading, so that the step's name does not move between updates.
+	estimate, shortEstimate := s.estimate()
 	if columns(estimate+s.step)+readingWidth > width {
-		estimate = short
+		estimate = shortEstimate
 	}
-	rate, mean, longest := formatReading(s.live)
-	if full := estimate + s.step + rate + mean + longest; columns(full) <= width {
+	rate, meanLatency, maxLatency := formatReading(s.live)
+	if full := estimate + s.step + rate + meanLatency + maxLatency; columns(full) <= width {
 		return full
 	}
-	for _, form := range []struct{ before, after string }{{estimate, rate + mean}, {"", rate + mean}, {"", rate}} {
-		free := width - columns(form.before+form.after)
-		if free >= min(minStepWidth, columns(s.step)) {
-			return form.before + text.Snip(s.step, free, "…") + form.after
+	shorterForms := []struct{ prefix, suffix string }{
+		{estimate, rate + meanLatency},
+		{"", rate + meanLatency},
+		{"", rate},
+	}
+	for _, form := range shorterForms {
+		stepWidth := width - columns(form.prefix+form.suffix)
+		if stepWidth >= min(minStepWidth, columns(s.step)) {
+			return form.prefix + text.Snip(s.step, stepWidth, "…") + form.suffix
 		}
 	}
 	return text.Snip(s.step, width, "…")
 }
 
-// formatReading returns the parts of a reading, each with its separator. Those without a value are empty.
-func formatReading(r activity.Reading) (rate, mean, longest string) {
+// formatReading returns the parts of a reading, each with a leading separator. A part without a value is empty.
+func formatReading(r activity.Reading) (rate, meanLatency, maxLatency string) {
 	switch r.Unit {
 	case "":
 		return "", "", ""
-	case activity.BytesWritten: // its operations are whole files, whose latency no report shows
+	case activity.BytesWritten:
+		// The operations behind a byte rate are whole files, whose latency no report shows.
 		return "  write " + units.FormatValue(r.Rate, units.BytesPerSecond), "", ""
 	case activity.BytesRead:
 		return "  read " + units.FormatValue(r.Rate, units.BytesPerSecond), "", ""
@@ -230,9 +272,9 @@ func formatReading(r activity.Reading) (rate, mean, longest string) {
 	if r.Rate == 0 {
 		return rate, "", ""
 	}
-	mean = ", mean " + units.FormatFixed(r.Mean.Seconds(), units.Seconds)
-	longest = ", max " + units.FormatFixed(r.Max.Seconds(), units.Seconds)
-	return rate, mean, longest
+	meanLatency = ", mean " + units.FormatFixed(r.Mean.Seconds(), units.Seconds)
+	maxLatency = ", max " + units.FormatFixed(r.Max.Seconds(), units.Seconds)
+	return rate, meanLatency, maxLatency
 }
 
 // workerIdle is closed when a worker first stops responding.
@@ -243,8 +285,8 @@ var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 // progressShown is set while a progress line is on the terminal.
 var progressShown atomic.Bool
 
-// printWaiting reports that a worker is blocked on the named file or volume, unless a progress
-// line is shown.
+// printWaiting is worker.OnIdle. It closes workerIdle, and prints that a worker is blocked on the named file or
+// volume, unless a progress line is shown.
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !progressShown.Load() {

@@ -93,7 +93,7 @@ func TestProgressLines(t *testing.T) {
 func TestProgressLineFits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		state := progressState{
-			step: "workload", from: time.Now().Add(-time.Minute), to: time.Now().Add(40 * time.Second),
+			step: "workload", start: time.Now().Add(-time.Minute), estimatedEnd: time.Now().Add(40 * time.Second),
 			live: activity.Reading{Unit: activity.Messages, Rate: 1000, Mean: 2 * time.Millisecond, Max: time.Second},
 		}
 		for width, want := range map[int]string{
