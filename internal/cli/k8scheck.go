@@ -140,10 +140,9 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 	}
 	if len(f.Classes) == 0 {
 		// An unset variable in a pipeline must not turn the gate into a listing that exits 0.
-		isJUnit := func(o output) bool { return o.format == "junit" }
 		ofGate := []string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}
 		hasGateFlags := slices.ContainsFunc(ofGate, cmd.Flags().Changed) || len(f.Args) > 0
-		if hasGateFlags || slices.ContainsFunc(f.out.parsed, isJUnit) {
+		if hasGateFlags || f.out.writesFormat("junit") {
 			return usagef("--storage-class is missing or empty: pass at least one class, or all")
 		}
 		return nil

@@ -1,12 +1,12 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,22 +23,28 @@ import (
 	"storebench/results/render"
 )
 
-// outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE].
+// outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE]. A command calls addTo
+// when it is built, prepare before it does its work, and write afterwards.
 type outputs struct {
-	formats        []string // supported format names
-	specs          []string // values of -o
-	quiet, verbose bool
-	histogram      bool
-	summary        bool // --json
-	failOn         string
-	private        bool           // new files get privateMode, since they may name accounts and streams
-	flags          *pflag.FlagSet // all flags of the command
-	inputs         []string       // input files found through directories and patterns
-	parsed         []output       // set by prepare
+	// The command sets these.
+	formats []string       // supported format names
+	private bool           // new files get privateMode, since they may name accounts and streams
+	flags   *pflag.FlagSet // all flags of the command
+	inputs  []string       // input files found through directories and patterns
+
+	// The flags set these.
+	specs     []string // values of -o
+	summary   bool     // --json
+	quiet     bool
+	verbose   bool
+	histogram bool
+	failOn    string
+
+	destinations []destination // set by prepare
 }
 
-// output is one format and where it goes.
-type output struct {
+// destination is a format of the report, and the file or stdout to which it is written.
+type destination struct {
 	format string
 	outputFile
 }
@@ -53,16 +59,17 @@ func (r pageReport) Write(w io.Writer, format string, _ render.Options) error {
 	return page.Write(w, format, r.Document)
 }
 
-// addTo adds the flags that select among the named formats.
-func (o *outputs) addTo(cmd *cobra.Command, names []string) {
-	o.formats = names
+// addTo adds -o, which selects among formats, and --json if they include summaryFormat.
+func (o *outputs) addTo(cmd *cobra.Command, formats []string) {
+	o.formats = formats
 	flags := cmd.Flags()
 	o.flags = flags
-	usage := fmt.Sprintf("also write a report to `FILE`, such as report.html\n. Its extension sets the format (%s; "+
-		"add .zst to compress). FORMAT=FILE also sets it, and FORMAT alone replaces the text on stdout (%s). Repeatable",
-		strings.Join(o.extensions(), ", "), strings.Join(names, ", "))
+	usage := fmt.Sprintf("also write a report to `FILE`, such as report.html\n. Its extension sets the format "+
+		"(%s; add .zst to compress). FORMAT=FILE also sets it, and FORMAT alone replaces the text on stdout "+
+		"(%s). Repeatable",
+		strings.Join(o.extensions(), ", "), strings.Join(formats, ", "))
 	flags.StringArrayVarP(&o.specs, "output", "o", nil, usage)
-	if slices.Contains(names, summaryFormat) {
+	if slices.Contains(formats, summaryFormat) {
 		flags.BoolVar(&o.summary, "json", false,
 			"print a JSON summary instead of the text report\n (-o FILE.json saves the full result file)")
 	}
@@ -78,31 +85,49 @@ var formatByExtension = map[string]string{
 
 // extensions returns the file extensions that the command can write, sorted.
 func (o *outputs) extensions() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(formatByExtension)), func(ext string) bool {
-		return !slices.Contains(o.formats, formatByExtension[ext])
-	})
+	var extensions []string
+	for ext, format := range formatByExtension {
+		if slices.Contains(o.formats, format) {
+			extensions = append(extensions, ext)
+		}
+	}
+	slices.Sort(extensions)
+	return extensions
 }
 
-// parseSpec returns the format and the file of a value of -o. The file is empty for stdout.
+// parseSpec returns the format and the file that a value of -o selects. The file is empty for stdout.
+//
+//	html         that format, on stdout
+//	html=out     that format, in the file out
+//	report.html  that file, in the format of its extension
 func (o *outputs) parseSpec(spec string) (format, file string, err error) {
-	format, file, toFile := strings.Cut(spec, "=")
-	ext := strings.ToLower(filepath.Ext(strings.TrimSuffix(spec, ".zst")))
-	mistypedFormat := toFile && !strings.ContainsAny(format, `/\.`)
-	switch {
-	case spec == "/dev/stdout":
+	if spec == "/dev/stdout" {
 		return "text", "", nil
-	case slices.Contains(o.formats, format) && toFile && file == "":
-		return "", "", usagef("-o %s: missing file name after =", spec)
-	case slices.Contains(o.formats, format):
+	}
+	format, file, hasEquals := strings.Cut(spec, "=")
+	if slices.Contains(o.formats, format) {
+		if hasEquals && file == "" {
+			return "", "", usagef("-o %s: missing file name after =", spec)
+		}
 		return format, file, nil
-	case slices.Contains(o.extensions(), ext) && !mistypedFormat:
+	}
+
+	// A file name may contain "=", but htlm=report.html is a mistyped format rather than a file name.
+	mistypedFormat := hasEquals && !strings.ContainsAny(format, `/\.`)
+	ext := ""
+	if !mistypedFormat {
+		ext = strings.ToLower(filepath.Ext(strings.TrimSuffix(spec, ".zst")))
+	}
+	extensions := o.extensions()
+	switch {
+	case slices.Contains(extensions, ext):
 		return formatByExtension[ext], spec, nil
-	case format == "csv", ext == ".csv" && !mistypedFormat:
+	case format == "csv" || ext == ".csv":
 		return "", "", usagef("-o %s: only a benchmark has CSV output; use a file ending in %s",
-			spec, strings.Join(o.extensions(), ", "))
+			spec, strings.Join(extensions, ", "))
 	}
 	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s",
-		spec, strings.Join(o.extensions(), ", "), strings.Join(o.formats, ", "))
+		spec, strings.Join(extensions, ", "), strings.Join(o.formats, ", "))
 }
 
 func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
@@ -117,7 +142,7 @@ const (
 	failOnNever = "never"
 )
 
-// addFailOn adds --fail-on to a diagnostic command.
+// addFailOn adds --fail-on without the level never, for a command that has no --threshold.
 func (o *outputs) addFailOn(cmd *cobra.Command) {
 	addFlag(cmd, &o.failOn, "fail-on", oneOf(failOnFail, failOnWarn),
 		"lowest `LEVEL` that exits 3: fail (default) or warn")
@@ -146,44 +171,44 @@ func (o *outputs) prepare(ctx context.Context) error {
 	if o.quiet && o.verbose {
 		return usagef("--quiet cannot be used with --verbose")
 	}
-	o.parsed = nil
-	used := map[string]bool{}
 	specs := o.specs
 	if o.summary {
 		specs = append(slices.Clip(specs), summaryFormat)
 	}
+	o.destinations = nil
+	usedPaths := map[string]bool{}
 	for _, spec := range specs {
-		name, named, err := o.parseSpec(spec)
+		format, fileName, err := o.parseSpec(spec)
 		if err != nil {
 			return err
 		}
-		file, err := resolveOutput(ctx, named, o.possibleInputs())
-		out := output{name, file}
+		file, err := resolveOutput(ctx, fileName, o.possibleInputs())
 		if err != nil {
 			return fmt.Errorf("-o: %w", err)
 		}
-		if used[out.Path] {
-			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(out.Path, "stdout"))
+		if usedPaths[file.Path] {
+			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(file.Path, "stdout"))
 		}
-		used[out.Path] = true
-		o.parsed = append(o.parsed, out)
+		usedPaths[file.Path] = true
+		o.destinations = append(o.destinations, destination{format, file})
 	}
-	if !used[""] {
-		o.parsed = append([]output{{format: "text"}}, o.parsed...)
+	if !slices.ContainsFunc(o.destinations, destination.isStdout) {
+		o.destinations = slices.Insert(o.destinations, 0, destination{format: "text"})
 	}
 	return nil
 }
 
-// possibleInputs returns the arguments and the values of the other flags, any of which may name a file.
+// possibleInputs returns every string that may name an input file, which an output must not overwrite: the
+// arguments, the files found through them, and the values of all flags but -o.
 func (o *outputs) possibleInputs() []string {
 	given := slices.Concat(o.flags.Args(), o.inputs)
 	o.flags.Visit(func(f *pflag.Flag) {
-		list, isList := f.Value.(pflag.SliceValue)
-		switch {
-		case f.Name == "output":
-		case isList:
+		if f.Name == "output" {
+			return
+		}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
 			given = append(given, list.GetSlice()...)
-		default:
+		} else {
 			given = append(given, f.Value.String())
 		}
 	})
@@ -192,7 +217,12 @@ func (o *outputs) possibleInputs() []string {
 
 // savesResult reports whether an output saves the result as a regular file, which report can read later.
 func (o *outputs) savesResult() bool {
-	return slices.ContainsFunc(o.parsed, func(out output) bool { return out.format == "json" && out.Regular })
+	return slices.ContainsFunc(o.destinations, func(d destination) bool { return d.format == "json" && d.Regular })
+}
+
+// writesFormat reports whether an output has the given format.
+func (o *outputs) writesFormat(format string) bool {
+	return slices.ContainsFunc(o.destinations, func(d destination) bool { return d.format == format })
 }
 
 // writeDiagnosis writes d to every output, and returns the exit error of status.
@@ -201,7 +231,7 @@ func (o *outputs) writeDiagnosis(cmd *cobra.Command, d page.Document, status res
 	return finalError(writeErr, statusExitError(status, o.failOn == failOnWarn))
 }
 
-// options returns what the flags select of a report.
+// options returns the rendering options that the flags select.
 func (o *outputs) options() render.Options {
 	options := render.Options{Histogram: o.histogram, WarningsFail: o.failOn == failOnWarn}
 	if o.quiet {
@@ -212,40 +242,55 @@ func (o *outputs) options() render.Options {
 	return options
 }
 
-// write renders every output. stdout is first, because a file may be on a hung volume. Files are
-// saved concurrently, so that their timeouts do not add up.
+// write renders report to every destination. stdout comes first, because a file may be on a hung volume. Files
+// are saved concurrently, so that their timeouts do not add up.
 func (o *outputs) write(ctx context.Context, stdout io.Writer, report render.Report) error {
-	errs := make([]error, len(o.parsed))
-	for i, out := range o.parsed {
-		if out.Path == "" {
-			errs[i] = report.Write(stdout, out.format, o.options())
+	errs := make([]error, len(o.destinations))
+	for i, dest := range o.destinations {
+		if dest.isStdout() {
+			errs[i] = report.Write(stdout, dest.format, o.options())
 		}
 	}
+
 	mode := publicMode
 	if o.private {
 		mode = privateMode
 	}
-	var wg sync.WaitGroup
-	for i, out := range o.parsed {
-		if out.Path == "" {
+	var saving sync.WaitGroup
+	for i, dest := range o.destinations {
+		if dest.isStdout() {
 			continue
 		}
-		data, err := encodeFile(out.Path, func(w io.Writer) error { return report.Write(w, out.format, o.options()) })
-		if errs[i] = err; err == nil {
-			wg.Go(func() { errs[i] = save(ctx, out.Path, data, mode) })
+		data, err := o.renderFile(report, dest)
+		if err != nil {
+			errs[i] = err
+			continue
 		}
+		saving.Go(func() { errs[i] = save(ctx, dest.Path, data, mode) })
 	}
-	wg.Wait()
+	saving.Wait()
+
 	o.confirmSaved(errs)
-	return errors.Join(append(errs, o.annotate(report))...)
+	annotateErr := o.annotate(report)
+	return errors.Join(append(errs, annotateErr)...)
 }
 
-// confirmSaved names the regular files that were written, in one line on stderr. errs has the outcome of each output.
+// renderFile returns the content of the file of dest, compressed if its name ends in .zst.
+func (o *outputs) renderFile(report render.Report, dest destination) ([]byte, error) {
+	var data bytes.Buffer
+	if err := report.Write(&data, dest.format, o.options()); err != nil {
+		return nil, err
+	}
+	return results.Compress(dest.Path, data.Bytes())
+}
+
+// confirmSaved names the regular files that were written, in one line on stderr. errs has the outcome of each
+// destination.
 func (o *outputs) confirmSaved(errs []error) {
 	var paths []string
-	for i, out := range o.parsed {
-		if out.Regular && errs[i] == nil {
-			paths = append(paths, escape.Terminal(out.Path))
+	for i, dest := range o.destinations {
+		if dest.Regular && errs[i] == nil {
+			paths = append(paths, escape.Terminal(dest.Path))
 		}
 	}
 	if paths != nil && !o.quiet {
@@ -256,11 +301,10 @@ func (o *outputs) confirmSaved(errs []error) {
 // annotate prints GitHub Actions annotations when running there, unless an output already does.
 // It uses stderr, which Actions also reads, to leave stdout unchanged.
 func (o *outputs) annotate(report render.Report) error {
-	const name = "github"
-	isGitHub := func(out output) bool { return out.format == name }
+	const format = "github"
 	inActions := os.Getenv("GITHUB_ACTIONS") == "true"
-	if !inActions || !slices.Contains(o.formats, name) || slices.ContainsFunc(o.parsed, isGitHub) {
+	if !inActions || !slices.Contains(o.formats, format) || o.writesFormat(format) {
 		return nil
 	}
-	return report.Write(os.Stderr, name, o.options())
+	return report.Write(os.Stderr, format, o.options())
 }

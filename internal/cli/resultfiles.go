@@ -41,12 +41,14 @@ var errBenchmark = errors.New("a benchmark has no verdict, and cannot be compare
 func readCheck(ctx context.Context, path string) (*results.Run, error) {
 	file, err := readResult(ctx, path)
 	switch {
+	case err != nil:
+		return nil, err
 	case file.Bench != nil:
 		return nil, usagef("%s: %w", path, errBenchmark)
 	case file.Plan != nil:
 		return &file.Plan.Check, nil
 	}
-	return file.Check, err
+	return file.Check, nil
 }
 
 // resultExtensions are the file extensions of result files.
@@ -54,7 +56,8 @@ var resultExtensions = []string{".json", ".json.zst"}
 
 // findRuns expands arguments to files: a directory to the result files below it, and a glob to its
 // matches. The paths are sorted and unique.
-func findRuns(args []string) (paths []string, _ error) {
+func findRuns(args []string) ([]string, error) {
+	var paths []string
 	for _, arg := range args {
 		found, err := expandResultPath(arg)
 		if err != nil {
@@ -70,26 +73,34 @@ func findRuns(args []string) (paths []string, _ error) {
 	return slices.Compact(paths), nil
 }
 
-// expandResultPath is findRuns for one argument.
+// expandResultPath returns the files that one argument stands for: a file, a directory or a glob pattern.
 func expandResultPath(arg string) ([]string, error) {
-	info, err := os.Stat(arg)
-	switch {
-	case err == nil && !info.IsDir():
-		return []string{arg}, nil
-	case err != nil:
-		found, globErr := filepath.Glob(arg)
-		if globErr != nil || len(found) == 0 {
-			return nil, usagef("%w", err)
+	info, statErr := os.Stat(arg)
+	if statErr != nil {
+		matches, err := filepath.Glob(arg)
+		if err != nil || len(matches) == 0 {
+			return nil, asUsage(statErr)
 		}
-		return found, nil
+		return matches, nil
 	}
+	if info.IsDir() {
+		return resultFilesBelow(arg)
+	}
+	return []string{arg}, nil
+}
+
+// resultFilesBelow returns the files in dir and its subdirectories that have one of resultExtensions.
+func resultFilesBelow(dir string) ([]string, error) {
 	var found []string
-	err = filepath.WalkDir(arg, func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
 		hasExtension := func(ext string) bool { return strings.HasSuffix(path, ext) }
-		if err == nil && !entry.IsDir() && slices.ContainsFunc(resultExtensions, hasExtension) {
+		if !entry.IsDir() && slices.ContainsFunc(resultExtensions, hasExtension) {
 			found = append(found, path)
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, usagef("find result files: %w", err)

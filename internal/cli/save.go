@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/signal"
@@ -35,24 +33,32 @@ type outputFile struct {
 	Regular bool   // not a pipe, a device or a descriptor from the shell
 }
 
+func (f outputFile) isStdout() bool { return f.Path == "" }
+
+// stdoutDescriptor is the number of the file descriptor of stdout.
+const stdoutDescriptor = 1
+
 // resolveOutput checks that file can be written, and is none of the inputs. "" and "-" are stdout.
 func resolveOutput(ctx context.Context, file string, inputs []string) (outputFile, error) {
-	number, inherited := worker.Descriptor(file)
-	switch {
-	case file == "" || file == "-" || inherited && number == 1:
+	if file == "" || file == "-" {
 		return outputFile{}, nil
-	case inherited:
-		_, err := os.Stat(file)
-		return outputFile{Path: "/dev/fd/" + strconv.Itoa(number)}, asUsage(err)
 	}
-	found, err := resolveTask.Call(ctx, file, resolveInput{file, inputs}, saveTimeouts)
+	if descriptor, inherited := worker.Descriptor(file); inherited {
+		if descriptor == stdoutDescriptor {
+			return outputFile{}, nil
+		}
+		_, err := os.Stat(file)
+		return outputFile{Path: "/dev/fd/" + strconv.Itoa(descriptor)}, asUsage(err)
+	}
+	resolved, err := resolveTask.Call(ctx, file, resolveInput{file, inputs}, saveTimeouts)
 	switch {
 	case ctx.Err() != nil:
 		return outputFile{}, codeError(exitInterrupted)
-	case found.Regular && errors.Is(err, worker.ErrTimeout): // an input is hung, which the command reports
-		return found, nil
+	case resolved.Regular && errors.Is(err, worker.ErrTimeout):
+		// The output is writable, and the worker hung on an input. The command reports that when it uses the input.
+		return resolved, nil
 	}
-	return found, asUsage(err)
+	return resolved, asUsage(err)
 }
 
 type resolveInput struct {
@@ -62,25 +68,28 @@ type resolveInput struct {
 
 var resolveTask = worker.Define("resolve-output", sendResolved)
 
-// sendResolved is the worker side of resolveOutput. It sends the output before it touches the inputs.
+// sendResolved is the worker side of resolveOutput. It sends the resolved output before it touches the inputs,
+// which may be on a hung volume.
 func sendResolved(_ context.Context, in resolveInput, out worker.Out[outputFile]) error {
-	found, err := checkWritable(in.File)
+	resolved, err := checkWritable(in.File)
 	if err != nil {
 		return err
 	}
-	out.Send(found)
-	existing, _ := os.Stat(found.Path) // nil for a new file
-	isOutput := func(input string) bool {
+	out.Send(resolved)
+	existing, _ := os.Stat(resolved.Path) // nil for a new file
+	replacesFile := resolved.Regular && existing != nil
+	isSameFile := func(input string) bool {
 		info, err := os.Stat(input)
 		return err == nil && os.SameFile(existing, info)
 	}
-	if found.Regular && existing != nil && slices.ContainsFunc(in.Inputs, isOutput) {
+	if replacesFile && slices.ContainsFunc(in.Inputs, isSameFile) {
 		return fmt.Errorf("%s would overwrite an input file; choose another name", in.File)
 	}
 	return nil
 }
 
-// checkWritable resolves file. Unless that is special, it tests that a file can be created beside it.
+// checkWritable resolves the path of file, and tests that a temporary file can be created beside it. A special
+// file needs no such test, because it is written in place.
 func checkWritable(file string) (outputFile, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
@@ -98,21 +107,25 @@ func checkWritable(file string) (outputFile, error) {
 	if err != nil {
 		return outputFile{}, err
 	}
-	return outputFile{Path: path, Regular: true}, errors.Join(temp.Close(), os.Remove(temp.Name()))
+	closeErr := temp.Close()
+	removeErr := os.Remove(temp.Name())
+	return outputFile{Path: path, Regular: true}, errors.Join(closeErr, removeErr)
 }
 
-// save writes a file even if the run was interrupted. A second signal cancels it. A descriptor from
-// the shell is written at its offset, so that > and >> work as usual.
+// save writes data to file, in a worker. It ignores the cancellation of ctx, so that an interrupted run is
+// still saved; only a further signal cancels it. A descriptor inherited from the shell is written directly at
+// its current offset, so that > and >> work as usual.
 func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error {
-	if number, inherited := worker.Descriptor(file); inherited {
-		f := os.NewFile(uintptr(number), file)
+	if descriptor, inherited := worker.Descriptor(file); inherited {
+		f := os.NewFile(uintptr(descriptor), file)
 		_, err := f.Write(data)
 		return errors.Join(err, f.Close())
 	}
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
 	defer stop()
 	_, err := saveTask.Call(ctx, file, saveInput{file, data, mode}, saveTimeouts)
-	if errors.Is(err, worker.ErrTimeout) || err != nil && ctx.Err() != nil {
+	interrupted := err != nil && ctx.Err() != nil
+	if interrupted || errors.Is(err, worker.ErrTimeout) {
 		return fmt.Errorf("%w; the file was not saved, and %s* may be left beside it", err, tempPrefix)
 	}
 	return err
@@ -124,8 +137,10 @@ type saveInput struct {
 	Mode fs.FileMode
 }
 
-// saveTask is the worker side of save.
-var saveTask = worker.Define("save", func(_ context.Context, in saveInput, _ worker.Out[worker.None]) error {
+var saveTask = worker.Define("save", writeFile)
+
+// writeFile is the worker side of save.
+func writeFile(_ context.Context, in saveInput, _ worker.Out[worker.None]) error {
 	special, err := specialFile(in.Path)
 	switch {
 	case err != nil:
@@ -134,7 +149,7 @@ var saveTask = worker.Define("save", func(_ context.Context, in saveInput, _ wor
 		return writeInPlace(in.Path, special, in.Data)
 	}
 	return replaceFile(in.Path, in.Data, in.Mode)
-})
+}
 
 // specialFile returns the file at path if it must be written in place: a pipe, a character device,
 // or a file that a container runtime has mounted in /dev, such as the termination log. It returns
@@ -143,13 +158,15 @@ func specialFile(path string) (fs.FileInfo, error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	mode := info.Mode()
-	mounted := mode.IsRegular() && filepath.Dir(path) == "/dev"
+	mountedInDev := mode.IsRegular() && filepath.Dir(path) == "/dev"
+	isPipeOrCharDevice := mode&(fs.ModeNamedPipe|fs.ModeCharDevice) != 0
 	switch {
-	case mounted || mode&(fs.ModeNamedPipe|fs.ModeCharDevice) != 0:
+	case mountedInDev || isPipeOrCharDevice:
 		return info, nil
 	case mode.IsRegular() || mode&fs.ModeSymlink != 0:
 		return nil, nil
@@ -157,7 +174,8 @@ func specialFile(path string) (fs.FileInfo, error) {
 	return nil, fmt.Errorf("%s is a directory, block device or socket; specify a file", path)
 }
 
-// writeInPlace writes to the file that info describes, unless path has come to name another.
+// writeInPlace writes data to the special file at path, which info describes. It fails if path has been
+// replaced since info was read.
 func writeInPlace(path string, info fs.FileInfo, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
@@ -184,15 +202,24 @@ func replaceFile(path string, data []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	_, err = temp.Write(data)
-	if err = cmp.Or(err, temp.Sync(), temp.Close()); err == nil {
+	_, writeErr := temp.Write(data)
+	syncErr := temp.Sync()
+	closeErr := temp.Close()
+	err = cmp.Or(writeErr, syncErr, closeErr)
+	if err == nil {
 		err = os.Rename(temp.Name(), path)
 	}
 	if err != nil {
 		_ = os.Remove(temp.Name())
-		return fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
+		return tempFileError(path, err)
 	}
 	return nil
+}
+
+// tempFileError rewrites the error of an operation on a temporary file so that it names path, the file that
+// the user asked for. err must be an *fs.PathError or an *os.LinkError, whose cause is kept.
+func tempFileError(path string, err error) error {
+	return fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
 }
 
 // tempPrefix begins the name of a file that is being saved.
@@ -203,28 +230,20 @@ func createTemp(path string, mode fs.FileMode) (*os.File, error) {
 	name := filepath.Join(filepath.Dir(path), tempPrefix+rand.Text())
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {
-		return nil, fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
+		return nil, tempFileError(path, err)
 	}
 	return f, nil
 }
 
-// saveRun writes a result file.
+// saveRun writes a result file, compressed if its name ends in .zst.
 func saveRun(ctx context.Context, file string, result results.File) error {
 	data, err := result.Encode()
 	if err != nil {
 		return err
 	}
-	if data, err = results.Compress(file, data); err != nil {
+	data, err = results.Compress(file, data)
+	if err != nil {
 		return err
 	}
 	return save(ctx, file, data, publicMode)
-}
-
-// encodeFile returns the output of write, compressed if file ends in .zst.
-func encodeFile(file string, write func(io.Writer) error) ([]byte, error) {
-	var data bytes.Buffer
-	if err := write(&data); err != nil {
-		return nil, err
-	}
-	return results.Compress(file, data.Bytes())
 }

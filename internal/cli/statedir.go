@@ -15,8 +15,8 @@ import (
 // errNoHome means that there is no default directory of result files, as in a container.
 var errNoHome = errors.New("there is no home directory for result files: set XDG_STATE_HOME")
 
-// runsDir returns the default directory of result files: $XDG_STATE_HOME/storebench/runs, or
-// ~/.local/state/storebench/runs.
+// runsDir returns the default directory of result files: storebench/runs under $XDG_STATE_HOME, or else under
+// ~/.local/state (on Windows, under the user's cache directory).
 func runsDir() (string, error) {
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "storebench", "runs"), nil
@@ -26,18 +26,19 @@ func runsDir() (string, error) {
 		return filepath.Join(dir, "storebench", "runs"), err
 	}
 	home, err := os.UserHomeDir()
-	if err != nil || home == "/" { // what a container runtime sets for a user without one
+	if err != nil || home == "/" { // container runtimes set HOME=/ for a user without a home directory
 		return "", errNoHome
 	}
 	return filepath.Join(home, ".local", "state", "storebench", "runs"), nil
 }
 
-// saveByDefault saves the result in the state directory, for when the user's outputs did not.
-// A failure does not affect the exit code, and without a home directory nothing is saved.
+// saveByDefault saves a result in runsDir, and prints the outcome. It is for a run whose result no -o has
+// saved. A failure does not affect the exit code.
 func saveByDefault(ctx context.Context, file results.File) {
 	path, err := saveInStateDir(ctx, file)
 	switch {
 	case errors.Is(err, errNoHome):
+		// This is normal in a container, so nothing is printed.
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
 	default:
@@ -77,5 +78,6 @@ func resolveRunPath(args []string) (string, error) {
 	if len(names) == 0 {
 		return "", usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
 	}
-	return filepath.Join(dir, slices.Max(names)), nil // names begin with the time
+	newest := slices.Max(names) // a name begins with the time of its run
+	return filepath.Join(dir, newest), nil
 }
