@@ -15,9 +15,9 @@ import (
 
 // compareFlags are the flags of compare.
 type compareFlags struct {
-	by            []string
+	by            []string // the labels that identify a volume
 	reference     string
-	maxRegression *float64
+	maxRegression *float64 // --fail-on-regression as a fraction, or nil
 	out           outputs
 }
 
@@ -64,113 +64,164 @@ Guide: docs/ci.md`,
 	return cmd
 }
 
+// lowMemoryGCPercent is GOGC for the commands that keep much input in memory. It trades CPU time for a
+// smaller heap.
+const lowMemoryGCPercent = 50
+
 func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
-	ctx := cmd.Context()
-	o := compare.Options{Tool: toolInfo(), Reference: f.reference, Threshold: f.maxRegression}
-	sides, err := f.findSides(cmd, args)
+	files, err := f.findFiles(cmd, args)
 	if err != nil {
 		return err
 	}
-	// All runs stay in memory, so collect garbage sooner.
-	defer debug.SetGCPercent(debug.SetGCPercent(50))
-	first, unreadable := f.read(ctx, sides[0])
-	second, more := f.read(ctx, sides[1])
+	previousGCPercent := debug.SetGCPercent(lowMemoryGCPercent) // all runs stay in memory
+	defer debug.SetGCPercent(previousGCPercent)
+	if files.toRank != nil {
+		return f.rankVolumes(cmd, files.toRank)
+	}
+	return f.compareSides(cmd, files.base, files.new)
+}
+
+// compareSides tests the new runs for changes against the base runs. Every file must be readable.
+func (f *compareFlags) compareSides(cmd *cobra.Command, basePaths, newPaths []string) error {
+	ctx := cmd.Context()
+	baseRuns, unreadableBase := f.read(ctx, basePaths)
+	newRuns, unreadableNew := f.read(ctx, newPaths)
 	if ctx.Err() != nil {
 		return codeError(exitInterrupted)
 	}
-	var ignored []string // a directory of runs may also hold benchmarks
-	unreadable = slices.DeleteFunc(append(unreadable, more...), func(file unreadableFile) bool {
-		ignore := sides[1] == nil && errors.Is(file.err, errBenchmark)
-		if ignore {
-			ignored = append(ignored, file.path+" was left out: it is a benchmark")
-		}
-		return ignore
-	})
-	var readErr error
-	for _, file := range unreadable {
-		readErr = errors.Join(readErr, file.err)
+	if err := joinReadErrors(append(unreadableBase, unreadableNew...)); err != nil {
+		return err
 	}
-	if readErr != nil && sides[1] != nil {
-		return readErr
+	groups := compare.Sides(baseRuns, newRuns)
+	comparison, err := f.newComparison(groups, groups[0].Name, nil)
+	if err != nil {
+		return err
 	}
+	return f.writeComparison(cmd, comparison, comparisonExitError(comparison))
+}
 
-	var groups []compare.Group
-	var warnings []string
-	if sides[1] != nil {
-		groups = compare.Sides(first, second)
-		o.Reference = groups[0].Name
-	} else {
-		var how compare.Grouping
-		groups, how = compare.ByVolume(first, f.by)
-		if warnings = append(ignored, render.GroupingWarnings(how)...); len(groups) < 2 {
-			return errors.Join(usagef("%s", strings.Join(append(warnings, tooFewVolumesMessage(first)), "\n")), readErr)
-		}
+// rankVolumes groups the runs by volume and ranks the volumes. An unreadable file is listed as a candidate
+// without a result.
+func (f *compareFlags) rankVolumes(cmd *cobra.Command, paths []string) error {
+	runs, unreadable := f.read(cmd.Context(), paths)
+	if cmd.Context().Err() != nil {
+		return codeError(exitInterrupted)
+	}
+	unreadable, warnings := ignoreBenchmarks(unreadable)
+	groups, grouping := compare.ByVolume(runs, f.by)
+	warnings = append(warnings, render.GroupingWarnings(grouping)...)
+	if len(groups) < 2 {
+		message := strings.Join(append(warnings, tooFewVolumesMessage(runs)), "\n")
+		return errors.Join(usagef("%s", message), joinReadErrors(unreadable))
 	}
 	for _, file := range unreadable {
 		reason := strings.TrimPrefix(errorText(file.err), file.path+": ")
 		groups = append(groups, compare.Group{Name: file.path, Reason: reason})
 	}
-	c, err := compare.New(groups, o)
+	comparison, err := f.newComparison(groups, f.reference, warnings)
 	if err != nil {
-		return asUsage(err)
-	}
-	c.Warnings = warnings
-	if err := f.out.prepare(ctx); err != nil {
 		return err
 	}
-	var code error
-	if c.Status != nil {
-		code = statusExitError(*c.Status, false)
+	exitErr := comparisonExitError(comparison)
+	if len(unreadable) > 0 && exitCode(exitErr) != exitFail {
+		exitErr = codeError(exitTool) // no message is needed, because the report names each file
 	}
-	if readErr != nil && exitCode(code) != exitFail {
-		code = codeError(exitTool) // the report names each file
-	}
-	return finalError(f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: c}), code)
+	return f.writeComparison(cmd, comparison, exitErr)
 }
 
-// findSides returns the files on both sides of the arguments. The second side is nil if the
-// arguments are a single list of runs to rank.
-func (f *compareFlags) findSides(cmd *cobra.Command, args []string) (sides [2][]string, err error) {
-	dash, gated := cmd.ArgsLenAtDash(), f.maxRegression != nil
-	byVolume := f.reference != "" || cmd.Flags().Changed("by")
-	needsBase := gated && f.reference == ""
-	isPair := !byVolume && len(args) == 2
-	switch {
-	case dash >= 0 && slices.ContainsFunc(args[dash:], isFlag):
-		return sides, usagef("every argument after -- is a run: put flags before it")
-	case dash == 0 || dash == len(args):
-		return sides, usagef("expected runs on both sides of --")
-	case dash > 0 && byVolume:
-		return sides, usagef("--by and --reference do not apply to two sides: remove them or the --")
-	case dash < 0 && needsBase && !isPair:
-		return sides, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
+// newComparison ranks groups, and tests them against the group named reference unless that name is empty.
+func (f *compareFlags) newComparison(
+	groups []compare.Group, reference string, warnings []string,
+) (*compare.Comparison, error) {
+	options := compare.Options{Tool: toolInfo(), Reference: reference, Threshold: f.maxRegression}
+	comparison, err := compare.New(groups, options)
+	if err != nil {
+		return nil, asUsage(err)
 	}
-	if dash < 0 {
-		if sides[0], err = findRuns(args); err != nil {
-			return sides, err
+	comparison.Warnings = warnings
+	return comparison, nil
+}
+
+// comparisonExitError returns the codeError of a comparison, or nil if it passes or has no status.
+func comparisonExitError(c *compare.Comparison) error {
+	if c.Status == nil {
+		return nil
+	}
+	return statusExitError(*c.Status, false)
+}
+
+// writeComparison writes c to every output, and returns the command's error; see finalError.
+func (f *compareFlags) writeComparison(cmd *cobra.Command, c *compare.Comparison, exitErr error) error {
+	if err := f.out.prepare(cmd.Context()); err != nil {
+		return err
+	}
+	writeErr := f.out.write(cmd.Context(), cmd.OutOrStdout(), render.Comparison{Comparison: c})
+	return finalError(writeErr, exitErr)
+}
+
+// comparedFiles has the paths of the result files to compare. Either toRank is set, or base and new are.
+type comparedFiles struct {
+	toRank    []string
+	base, new []string
+}
+
+// findFiles expands the arguments to result files, and decides how they are compared:
+//
+//	BASE... -- NEW...  two sides
+//	A B                two sides, if both are plain files or --fail-on-regression is given
+//	anything else      a ranking, which --by and --reference also select for A B
+func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFiles, error) {
+	wantsRanking := f.reference != "" || cmd.Flags().Changed("by")
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		baseArgs, newArgs := args[:dash], args[dash:]
+		switch {
+		case slices.ContainsFunc(newArgs, isFlag):
+			return comparedFiles{}, usagef("every argument after -- is a run: put flags before it")
+		case len(baseArgs) == 0 || len(newArgs) == 0:
+			return comparedFiles{}, usagef("expected runs on both sides of --")
+		case wantsRanking:
+			return comparedFiles{}, usagef("--by and --reference do not apply to two sides: remove them or the --")
 		}
-		twoFiles := len(args) == 2 && slices.Contains(sides[0], args[0]) && slices.Contains(sides[0], args[1])
-		if byVolume || !twoFiles && !gated {
-			return sides, nil
-		}
-		dash = 1
+		return findSides(baseArgs, newArgs)
 	}
-	if sides[0], err = findRuns(args[:dash]); err == nil {
-		sides[1], err = findRuns(args[dash:])
+
+	isPair := len(args) == 2 && !wantsRanking
+	needsBase := f.maxRegression != nil && f.reference == ""
+	if needsBase && !isPair {
+		return comparedFiles{}, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
 	}
-	return sides, err
+	paths, err := findRuns(args)
+	if err != nil {
+		return comparedFiles{}, err
+	}
+	// A directory or a pattern is not itself among the paths that it expands to.
+	isPairOfFiles := isPair && slices.Contains(paths, args[0]) && slices.Contains(paths, args[1])
+	if isPairOfFiles || needsBase {
+		return findSides(args[:1], args[1:])
+	}
+	return comparedFiles{toRank: paths}, nil
+}
+
+// findSides expands the arguments of the two sides of a comparison.
+func findSides(baseArgs, newArgs []string) (files comparedFiles, err error) {
+	files.base, err = findRuns(baseArgs)
+	if err != nil {
+		return files, err
+	}
+	files.new, err = findRuns(newArgs)
+	return files, err
 }
 
 func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
-// unreadableFile is a file that is not a valid result file.
+// unreadableFile is a file from which no check could be read.
 type unreadableFile struct {
 	path string
 	err  error
 }
 
-// read reads result files and protects them from being overwritten by -o. A file that is not a
-// run, such as an earlier comparison, may be overwritten.
+// read reads the checks in the given result files, and registers those files as inputs so that -o cannot
+// overwrite them. An unreadable file is not registered: it may be the output of an earlier comparison.
 func (f *compareFlags) read(
 	ctx context.Context, paths []string,
 ) (sources []compare.Source, unreadable []unreadableFile) {
@@ -180,9 +231,32 @@ func (f *compareFlags) read(
 			unreadable = append(unreadable, unreadableFile{path, err})
 			continue
 		}
-		sources, f.out.inputs = append(sources, compare.NewSource(run, path)), append(f.out.inputs, path)
+		sources = append(sources, compare.NewSource(run, path))
+		f.out.inputs = append(f.out.inputs, path)
 	}
 	return sources, unreadable
+}
+
+// ignoreBenchmarks turns the benchmarks among files into warnings, because a directory of runs may also hold
+// benchmarks. It returns the other files.
+func ignoreBenchmarks(files []unreadableFile) (others []unreadableFile, warnings []string) {
+	for _, file := range files {
+		if errors.Is(file.err, errBenchmark) {
+			warnings = append(warnings, file.path+" was left out: it is a benchmark")
+		} else {
+			others = append(others, file)
+		}
+	}
+	return others, warnings
+}
+
+// joinReadErrors returns the errors of all files as one, or nil if there are no files.
+func joinReadErrors(files []unreadableFile) error {
+	var joined error
+	for _, file := range files {
+		joined = errors.Join(joined, file.err)
+	}
+	return joined
 }
 
 // tooFewVolumesMessage returns the error message for runs that form fewer than two candidates.

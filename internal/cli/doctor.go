@@ -15,16 +15,17 @@ import (
 	"storebench/internal/units"
 )
 
+// doctorFlags are the flags of doctor.
 type doctorFlags struct {
 	doctor.Options
-	since, until string
-	rss          string
+	since, until string // parse converts them to Options.Since and Options.Until
+	rss          string // parse converts it to Options.Resident
 	json         bool
+	out          outputs
 }
 
 func newDoctor() *cobra.Command {
-	out := outputs{private: true}
-	f := doctorFlags{Options: doctor.Options{WorkerIdle: workerIdle}}
+	f := &doctorFlags{Options: doctor.Options{WorkerIdle: workerIdle}, out: outputs{private: true}}
 	cmd := &cobra.Command{
 		Use:   "doctor SOURCE...",
 		Short: "Find out whether storage is the cause of an incident",
@@ -55,28 +56,13 @@ Guide: docs/troubleshooting.md`,
   storebench doctor /var/lib/nats
   storebench doctor heap.pb.gz --rss 77GB`,
 		SuggestFor: []string{"diagnose", "status", "health", "logs", "inspect", "heap", "info"},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			if err := f.parse(ctx, args, time.Now()); err != nil {
-				return err
-			}
-			if f.json {
-				out.specs = append(out.specs, "json")
-			}
-			if err := out.prepare(ctx); err != nil {
-				return err
-			}
-			// The responses of a large cluster stay in memory.
-			defer debug.SetGCPercent(debug.SetGCPercent(50))
-			evidence, err := f.collect(ctx, cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			report := newDoctorReport(evidence, out.verbose)
-			writeErr := out.write(ctx, cmd.OutOrStdout(), pageReport{report})
-			return finalError(writeErr, statusExitError(report.Severity.Status(), out.failOn == failOnWarn))
-		},
+		RunE:       f.run,
 	}
+	f.addTo(cmd)
+	return cmd
+}
+
+func (f *doctorFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "",
 		"ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
@@ -84,26 +70,50 @@ Guide: docs/troubleshooting.md`,
 	flags.DurationVar(&f.Interval, "interval", 5*time.Second,
 		"`TIME` between the two snapshots of each server, and of a directory's device (at least 2s)")
 	flags.StringVar(&f.rss, "rss", "", "resident memory `SIZE` of the server when the heap profile was taken")
-	flags.BoolVarP(&out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
+	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also print all evidence, tables and the timeline")
 	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")
-	out.addTo(cmd, pageFormats)
-	out.addFailOn(cmd)
-	return cmd
+	f.out.addTo(cmd, pageFormats)
+	f.out.addFailOn(cmd)
+}
+
+func (f *doctorFlags) run(cmd *cobra.Command, args []string) error {
+	ctx := cmd.Context()
+	if err := f.parse(ctx, args, time.Now()); err != nil {
+		return err
+	}
+	if f.json {
+		f.out.specs = append(f.out.specs, "json")
+	}
+	if err := f.out.prepare(ctx); err != nil {
+		return err
+	}
+	previousGCPercent := debug.SetGCPercent(lowMemoryGCPercent) // the responses of a large cluster stay in memory
+	defer debug.SetGCPercent(previousGCPercent)
+	evidence, err := f.collect(ctx, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	report := newDoctorReport(evidence, f.out.verbose)
+	return f.out.writeDiagnosis(cmd, report, report.Severity.Status())
 }
 
 // parse classifies the arguments and validates the flags before anything is collected.
 func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (err error) {
-	if f.Since, err = parseTime("--since", f.since, now); err != nil {
+	f.Since, err = parseTime("--since", f.since, now)
+	if err != nil {
 		return err
 	}
-	if f.Until, err = parseTime("--until", f.until, now); err != nil {
+	f.Until, err = parseTime("--until", f.until, now)
+	if err != nil {
 		return err
 	}
-	var rss units.Size
-	if f.rss != "" && (rss.UnmarshalText([]byte(f.rss)) != nil || rss <= 0) {
-		return usagef("--rss %q: expected a size such as 77GB or 512MiB", f.rss)
+	if f.rss != "" {
+		var rss units.Size
+		if err := rss.UnmarshalText([]byte(f.rss)); err != nil || rss <= 0 {
+			return usagef("--rss %q: expected a size such as 77GB or 512MiB", f.rss)
+		}
+		f.Resident = int64(rss)
 	}
-	f.Resident = int64(rss)
 	if err := f.AddArgs(ctx, args); err != nil {
 		return err
 	}
@@ -166,4 +176,7 @@ func newDoctorReport(evidence *doctor.Evidence, verbose bool) doctorReport {
 }
 
 // Page implements page.Document.
-func (r doctorReport) Page() page.Page { return r.Report.Page(r.Details != nil) }
+func (r doctorReport) Page() page.Page {
+	verbose := r.Details != nil
+	return r.Report.Page(verbose)
+}

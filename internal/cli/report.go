@@ -10,9 +10,14 @@ import (
 	"storebench/results/render"
 )
 
+// reportFlags are the flags of report.
+type reportFlags struct {
+	thresholds []profiles.Threshold
+	out        outputs
+}
+
 func newReport() *cobra.Command {
-	var out outputs
-	var thresholds []profiles.Threshold
+	f := &reportFlags{}
 	cmd := &cobra.Command{
 		Use:   "report [FILE]",
 		Short: "Evaluate and print a saved run, in any format",
@@ -29,53 +34,70 @@ Output formats and threshold syntax: docs/configuration.md`,
   storebench report run.json --threshold 'block_write.p99.9<50ms'`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := resolveRunPath(args)
-			if err != nil {
-				return err
-			}
-			file, err := readResult(cmd.Context(), path)
-			if err != nil {
-				return err
-			}
-			if err := adaptToFile(cmd, file, &out, thresholds); err != nil {
-				return err
-			}
-			if err := out.prepare(cmd.Context()); err != nil {
-				return err
-			}
-			report := newRunReport(file)
-			return finalError(out.write(cmd.Context(), cmd.OutOrStdout(), report), runExitError(report, out.failOn))
-		},
+		RunE:       f.run,
 	}
-	out.addTo(cmd, append(slices.Clone(render.CheckFormats), "csv"))
-	out.addVerbosityFlags(cmd)
-	out.addHistogram(cmd)
-	out.addVerdictFlags(cmd, &thresholds)
+	// These are the formats of all kinds of result. restrictOutputs narrows them once the file has been read.
+	f.out.addTo(cmd, append(slices.Clone(render.CheckFormats), "csv"))
+	f.out.addVerbosityFlags(cmd)
+	f.out.addHistogram(cmd)
+	f.out.addVerdictFlags(cmd, &f.thresholds)
 	return cmd
 }
 
-// adaptToFile rejects the flags and formats that do not apply to a kind of result, and applies the thresholds.
-func adaptToFile(cmd *cobra.Command, file results.File, out *outputs, thresholds []profiles.Threshold) error {
-	run := file.Check
-	out.formats = render.CheckFormats
+func (f *reportFlags) run(cmd *cobra.Command, args []string) error {
+	ctx := cmd.Context()
+	path, err := resolveRunPath(args)
+	if err != nil {
+		return err
+	}
+	file, err := readResult(ctx, path)
+	if err != nil {
+		return err
+	}
+	if err := f.restrictOutputs(cmd, file); err != nil {
+		return err
+	}
+	if err := overrideThresholds(file, f.thresholds); err != nil {
+		return asUsage(err)
+	}
+	if err := f.out.prepare(ctx); err != nil {
+		return err
+	}
+	report := newRunReport(file)
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), report)
+	return finalError(writeErr, runExitError(report, f.out.failOn))
+}
+
+// restrictOutputs selects the formats that the kind of result in file supports, and returns a usage error for
+// a flag that does not apply to that kind.
+func (f *reportFlags) restrictOutputs(cmd *cobra.Command, file results.File) error {
 	switch {
 	case file.Bench != nil:
-		out.formats = render.BenchFormats
+		f.out.formats = render.BenchFormats
 		return failIfGiven(cmd, "does not apply to a benchmark, which has no verdict", "threshold", "fail-on")
 	case file.Plan != nil:
-		if err := failIfGiven(cmd, "applies only to a check or a benchmark", "histogram"); err != nil {
-			return err
-		}
-		out.formats = render.PlanFormats
-		run = &file.Plan.Check
+		f.out.formats = render.PlanFormats
+		return failIfGiven(cmd, "applies only to a check or a benchmark", "histogram")
+	}
+	f.out.formats = render.CheckFormats
+	return nil
+}
+
+// overrideThresholds applies the user's thresholds to a check, or to the check and the trials of a plan.
+func overrideThresholds(file results.File, thresholds []profiles.Threshold) error {
+	switch {
+	case file.Bench != nil:
+		return nil
+	case file.Plan != nil:
 		for i := range file.Plan.Trials {
-			for _, t := range thresholds {
-				_ = file.Plan.Trials[i].Run.Override(t) // a short trial may lack the step
+			for _, threshold := range thresholds {
+				// A short trial may lack the step that measures the metric, so only the check reports errors.
+				_ = file.Plan.Trials[i].Run.Override(threshold)
 			}
 		}
+		return file.Plan.Check.Override(thresholds...)
 	}
-	return asUsage(run.Override(thresholds...))
+	return file.Check.Override(thresholds...)
 }
 
 // runReport is the report of a check, a plan or a benchmark.
