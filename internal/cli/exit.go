@@ -26,7 +26,8 @@ const (
 func usagef(format string, args ...any) error { return cmderr.Usagef(format, args...) }
 func asUsage(err error) error                 { return cmderr.AsUsage(err) }
 
-// codeError exits with a code and no message, because the report has already given the reason.
+// codeError is an error that only sets the exit code. No message is printed for it, because the report has
+// already given the reason or the user has interrupted the command.
 type codeError int
 
 func (c codeError) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
@@ -55,17 +56,18 @@ func errorText(err error) string {
 	return cmderr.Message(err)
 }
 
-// finalError chooses between a failure to write the report and the verdict's exit error. The
-// verdict wins, and writeErr is then printed; after a pass, writeErr is returned.
-func finalError(writeErr, verdict error) error {
-	if writeErr == nil || verdict == nil {
-		return errors.Join(writeErr, verdict)
+// finalError returns the error of a command that has a verdict, and has tried to write its report. exitErr
+// carries the verdict's exit code, and is nil for a pass. If both errors are set, the verdict determines the
+// exit code, and writeErr is only printed.
+func finalError(writeErr, exitErr error) error {
+	if writeErr == nil || exitErr == nil {
+		return errors.Join(writeErr, exitErr)
 	}
 	fmt.Fprintf(os.Stderr, "storebench: %s\n", errorText(writeErr))
-	return verdict
+	return exitErr
 }
 
-// runExitError returns the exit code of a check, a plan or a benchmark, or nil for 0.
+// runExitError returns the codeError of a check, a plan or a benchmark, or nil for exit code 0.
 func runExitError(report runReport, failOn string) error {
 	var verdict evaluate.Verdict
 	switch r := report.(type) {
@@ -76,23 +78,26 @@ func runExitError(report runReport, failOn string) error {
 	case render.Check:
 		verdict = r.Verdict
 	}
-	interruptsTrials := func(f evaluate.Finding) bool { return f.IsIncident(results.Interrupted) }
-	if report.File().Recording().HasIncident(results.Interrupted) ||
-		slices.ContainsFunc(verdict.Findings, interruptsTrials) {
+	// A plan's recording is that of its check. The interruption of a later trial shows only as a finding.
+	isInterruption := func(f evaluate.Finding) bool { return f.IsIncident(results.Interrupted) }
+	interrupted := report.File().Recording().HasIncident(results.Interrupted) ||
+		slices.ContainsFunc(verdict.Findings, isInterruption)
+	if interrupted {
 		return codeError(exitInterrupted)
 	}
 	return verdictExitError(verdict, failOn)
 }
 
-// verdictExitError returns the exit code of a verdict, or nil for 0. With failOnWarn, thresholds at
-// level warn count like those at level fail.
+// verdictExitError returns the codeError of a verdict, or nil for exit code 0. failOn is the value of
+// --fail-on. With failOnWarn, thresholds at level warn count like those at level fail.
 func verdictExitError(v evaluate.Verdict, failOn string) error {
+	passOrWarn := v.Status <= results.Warn
 	switch {
 	case failOn == failOnNever:
 		return nil
 	case failOn == failOnWarn && len(v.With(evaluate.Warned)) > 0:
 		return codeError(exitFail)
-	case failOn == failOnWarn && v.Status <= results.Warn && len(v.With(evaluate.Undecided)) > 0:
+	case failOn == failOnWarn && passOrWarn && len(v.With(evaluate.Undecided)) > 0:
 		fmt.Fprintln(os.Stderr,
 			"storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
 		return codeError(exitInconclusive)
@@ -100,7 +105,8 @@ func verdictExitError(v evaluate.Verdict, failOn string) error {
 	return statusExitError(v.Status, false)
 }
 
-// benchExitError returns the exit code of a benchmark, which has no verdict.
+// benchExitError returns the codeError of a benchmark, or nil for exit code 0. A benchmark has no verdict,
+// so only incidents and a lack of measurements count.
 func benchExitError(b *results.Bench) error {
 	switch {
 	case b.HasIncident(results.Interrupted):
@@ -113,7 +119,7 @@ func benchExitError(b *results.Bench) error {
 	return nil
 }
 
-// statusExitError returns the exit code of a status, or nil for 0.
+// statusExitError returns the codeError of a status, or nil for exit code 0.
 func statusExitError(s results.Status, warningsFail bool) error {
 	switch {
 	case s == results.Fail, s == results.Warn && warningsFail:

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +13,8 @@ import (
 	"storebench/internal/suggest"
 )
 
-// parsedValue is a flag that is parsed with the command line. It keeps its text, which may name a file.
+// parsedValue is a pflag.Value that passes the text of its flag to set. It keeps the last text, which may
+// name an input file; see outputs.possibleInputs.
 type parsedValue struct {
 	text string
 	set  func(text string) error
@@ -28,41 +28,46 @@ func (v *parsedValue) Set(text string) error {
 	return v.set(v.text)
 }
 
-// addFlag adds a flag that sets *value.
+// addFlag adds a flag whose parsed text is stored in *value. See flagRow for the notation of usage.
 func addFlag[T any](cmd *cobra.Command, value *T, name string, parse parser[T], usage string) {
-	cmd.Flags().Var(&parsedValue{set: func(text string) (err error) {
+	set := func(text string) (err error) {
 		*value, err = parse(text)
 		return err
-	}}, name, usage)
+	}
+	cmd.Flags().Var(&parsedValue{set: set}, name, usage)
 }
 
 // addRepeatedFlag adds a flag that appends to *values each time that it is given.
 func addRepeatedFlag[T any](cmd *cobra.Command, values *[]T, name string, parse parser[T], usage string) {
-	addFlag(cmd, values, name, func(text string) ([]T, error) {
+	parseAndAppend := func(text string) ([]T, error) {
 		value, err := parse(text)
 		return append(*values, value), err
-	}, usage+" (repeatable)")
+	}
+	addFlag(cmd, values, name, parseAndAppend, usage+" (repeatable)")
 }
 
-// thousands matches an element of a list that is really the end of a number, as in 4,096.
-var thousands = regexp.MustCompile(`^0\d`)
+// leadingZero matches a list item such as the 096 of 4,096, whose comma was meant as a thousands separator.
+var leadingZero = regexp.MustCompile(`^0\d`)
 
-// addListFlag adds a flag of comma-separated values. Giving it again appends to them.
-func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, element parser[T], example, usage string) {
-	addFlag(cmd, values, name, func(text string) ([]T, error) {
-		all := *values
+// addListFlag adds a flag of comma-separated items, which are appended to *values each time that it is given.
+// example is a valid list, for error messages.
+func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem parser[T], example, usage string) {
+	parseAndAppend := func(text string) ([]T, error) {
+		list := *values
 		for item := range strings.SplitSeq(text, ",") {
-			if item = strings.TrimSpace(item); thousands.MatchString(item) {
+			item = strings.TrimSpace(item)
+			if leadingZero.MatchString(item) {
 				return nil, fmt.Errorf("expected a list without thousands separators, such as %s", example)
 			}
-			value, err := element(item)
+			value, err := parseItem(item)
 			if err != nil {
 				return nil, fmt.Errorf("%w; a list is written as %s", err, example)
 			}
-			all = append(all, value)
+			list = append(list, value)
 		}
-		return all, nil
-	}, usage)
+		return list, nil
+	}
+	addFlag(cmd, values, name, parseAndAppend, usage)
 }
 
 // secondsValue is a duration flag that also accepts plain seconds.
@@ -92,37 +97,43 @@ func acceptSeconds(cmd *cobra.Command) {
 func flagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name, _, hasValue := strings.Cut(unknown.GetSpecifiedName(), " ")
-		if hasValue && cmd.Flags().Lookup(name) != nil { // the value may be a password, so it is not quoted
+		if hasValue && cmd.Flags().Lookup(name) != nil {
+			// The message omits the value, which may be a password.
 			return usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
 		}
 		return usagef("%w%s (see: %s --help)", err, suggestFlag(cmd, name), cmd.CommandPath())
 	}
-	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
-	if !ok {
-		return usagef("%w (see: %s --help)", err, cmd.CommandPath())
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return usagef("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), invalidValueReason(invalid))
 	}
-	flag, reason := invalid.GetFlag(), invalid.Unwrap()
-	if _, ok := errors.AsType[*strconv.NumError](reason); ok {
-		switch flag.Value.Type() {
-		case "bool":
-			reason = errors.New("expected true or false")
-		case "float64":
-			reason = errors.New("expected a number")
-		default:
-			reason = errors.New("expected a whole number")
-		}
-	}
-	return usagef("--%s %q: %w", flag.Name, invalid.GetValue(), reason)
+	return usagef("%w (see: %s --help)", err, cmd.CommandPath())
 }
 
-// suggestFlag returns a hint for an unknown flag: a similar one, or what replaces the nats CLI's --server.
+// invalidValueReason returns why a flag's value was rejected. pflag's own flag types fail with an error of
+// strconv, which is replaced by a description of the accepted values.
+func invalidValueReason(invalid *pflag.InvalidValueError) error {
+	reason := invalid.Unwrap()
+	if _, fromStrconv := errors.AsType[*strconv.NumError](reason); !fromStrconv {
+		return reason
+	}
+	switch invalid.GetFlag().Value.Type() {
+	case "bool":
+		return errors.New("expected true or false")
+	case "float64":
+		return errors.New("expected a number")
+	}
+	return errors.New("expected a whole number")
+}
+
+// suggestFlag returns a hint for an unknown flag, or "". For the nats CLI's -s and --server, the hint shows
+// how cmd takes a server's address. For any other flag, it names a similar one.
 func suggestFlag(cmd *cobra.Command, name string) string {
 	if name == "s" || name == "server" {
 		switch {
 		case strings.Contains(cmd.Use, "nats://HOST"), cmd.Name() == "doctor":
-			return fmt.Sprintf(` (did you mean "%s nats://HOST"?)`, cmd.Name())
+			return didYouMean(cmd.Name() + " nats://HOST")
 		case cmd.Flags().Lookup("workload-from") != nil:
-			return ` (did you mean "--workload-from nats://HOST"?)`
+			return didYouMean("--workload-from nats://HOST")
 		}
 		return ""
 	}
@@ -133,15 +144,24 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 		}
 	})
 	if near := suggest.Nearest(name, names); near != "" {
-		return fmt.Sprintf(` (did you mean "--%s"?)`, near)
+		return didYouMean("--" + near)
 	}
 	return ""
 }
 
-// failIfGiven returns a usage error if one of the named flags was given.
+// failIfGiven returns the usage error "--NAME reason" for the first of the named flags that was given, or nil.
 func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
-	if i := slices.IndexFunc(names, cmd.Flags().Changed); i >= 0 {
-		return usagef("--%s %s", names[i], reason)
+	for _, name := range names {
+		if cmd.Flags().Changed(name) {
+			return usagef("--%s %s", name, reason)
+		}
 	}
 	return nil
+}
+
+// givenFlags returns the names of the flags on the command line, sorted.
+func givenFlags(cmd *cobra.Command) []string {
+	var names []string
+	cmd.Flags().Visit(func(flag *pflag.Flag) { names = append(names, flag.Name) })
+	return names
 }

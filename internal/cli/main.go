@@ -1,4 +1,7 @@
 // Package cli is the command line: commands, flags, signals and exit codes.
+//
+// A command has three parts: a struct that holds its flags, a constructor that declares its help and binds
+// the flags, and a run method. A run method returns an error, which exitCode maps to the exit code.
 package cli
 
 import (
@@ -29,8 +32,8 @@ func Main() int {
 	return code
 }
 
-// shutdownSignals returns the signals that end a run. SIGHUP stays ignored under nohup. SIGINT is
-// always handled, although shells ignore it for background jobs.
+// shutdownSignals returns the signals that end a run. SIGHUP is left out if the process inherited it as
+// ignored, so that nohup works. SIGINT is always handled, although shells ignore it for background jobs.
 func shutdownSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {

@@ -16,6 +16,11 @@ import (
 	"storebench/internal/worker"
 )
 
+func init() {
+	// The help lists commands in the order in which they are added, with the most common one first.
+	cobra.EnableCommandSorting = false
+}
+
 // newRoot returns the storebench command with all subcommands.
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
@@ -39,13 +44,13 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE:          showHelp,
 	}
 	root.SetVersionTemplate("{{.Version}}")
 	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
-	cobra.EnableCommandSorting = false // the most common command is first in its group
+
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
 	addGroup(root, "Diagnose an incident:", newDoctor())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
@@ -53,12 +58,16 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetHelpCommandGroupID("Other commands:")
 	root.SetCompletionCommandGroupID("Other commands:")
 	root.AddCommand(newWorker(), newRaftServer())
+
 	wrapArgErrors(root)
 	acceptSeconds(root)
 	return root
 }
 
-// addGroup adds commands that are listed together, in this order.
+// showHelp is the run function of a command that only has subcommands.
+func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+
+// addGroup adds commands that the help lists together under title, in the given order.
 func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {
@@ -70,8 +79,10 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 // newParent returns a command that only has subcommands.
 func newParent(name, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: name, Short: short, Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   name,
+		Short: short,
+		Args:  cobra.NoArgs,
+		RunE:  showHelp,
 	}
 	cmd.AddCommand(commands...)
 	return cmd
@@ -79,9 +90,9 @@ func newParent(name, short string, commands ...*cobra.Command) *cobra.Command {
 
 // wrapArgErrors turns the argument errors of cmd and its subcommands into usage errors with a hint.
 func wrapArgErrors(cmd *cobra.Command) {
-	if check := cmd.Args; check != nil {
+	if validate := cmd.Args; validate != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := check(cmd, args); err != nil {
+			if err := validate(cmd, args); err != nil {
 				return usagef("%w%s (see: %s --help)", err, suggestCommand(cmd, args), cmd.CommandPath())
 			}
 			return nil
@@ -92,27 +103,38 @@ func wrapArgErrors(cmd *cobra.Command) {
 	}
 }
 
-// suggestCommand returns a hint for a mistyped subcommand, a synonym of one, or a bare path.
+// suggestCommand returns a hint if the first argument is a synonym of a subcommand of cmd, a path that lacks
+// the command check, or a mistyped subcommand. Otherwise it returns "".
 func suggestCommand(cmd *cobra.Command, args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	typed := args[0]
 	var names []string
 	for _, sub := range cmd.Commands() {
-		if len(args) > 0 && slices.Contains(sub.SuggestFor, args[0]) {
-			return fmt.Sprintf(" (did you mean %q?)", sub.Name())
+		if slices.Contains(sub.SuggestFor, typed) {
+			return didYouMean(sub.Name())
 		}
 		if sub.IsAvailableCommand() {
 			names = append(names, sub.Name())
 		}
 	}
-	if len(args) == 0 || len(names) == 0 {
+	if len(names) == 0 {
 		return ""
 	}
-	if !cmd.HasParent() && strings.ContainsRune(args[0], filepath.Separator) {
-		return fmt.Sprintf(" (did you mean %q?)", escape.ShellJoin("check", args[0]))
+	isPath := strings.ContainsRune(typed, filepath.Separator)
+	if isPath && !cmd.HasParent() {
+		return didYouMean(escape.ShellJoin("check", typed))
 	}
-	if near := suggest.Nearest(args[0], names); near != "" {
-		return fmt.Sprintf(" (did you mean %q?)", near)
+	return didYouMean(suggest.Nearest(typed, names))
+}
+
+// didYouMean returns a hint to append to an error message, or "" if there is no suggestion.
+func didYouMean(suggestion string) string {
+	if suggestion == "" {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf(" (did you mean %q?)", suggestion)
 }
 
 // newWorker returns the hidden command that runs a worker.

@@ -15,12 +15,18 @@ import (
 // toolInfo returns the name and versions of this program.
 func toolInfo() results.Tool {
 	info, _ := debug.ReadBuildInfo()
-	return results.Tool{Name: "storebench", Version: buildVersion(info), NATSServer: natsfs.TestedVersion, Go: runtime.Version()}
+	return results.Tool{
+		Name:       "storebench",
+		Version:    buildVersion(info),
+		NATSServer: natsfs.TestedVersion,
+		Go:         runtime.Version(),
+	}
 }
 
 // buildVersion returns the version that Go derived from the git tag or commit, or else "devel".
 func buildVersion(info *debug.BuildInfo) string {
-	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" { // by go run, or with -buildvcs=false
+	// Go reports "(devel)" for go run, and for a build with -buildvcs=false.
+	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return "devel"
 	}
 	return info.Main.Version
@@ -32,20 +38,25 @@ func versionText() string {
 	return fmt.Sprintf("storebench %s (nats-server %s, %s)\n", t.Version, t.NATSServer, t.Go)
 }
 
+// versionFlags are the flags of version.
+type versionFlags struct{ json bool }
+
 func newVersion() *cobra.Command {
-	var asJSON bool
+	f := &versionFlags{}
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the versions of storebench and its nats-server code",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(toolInfo())
-			}
-			_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
-			return err
-		},
+		RunE:  f.run,
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
 	return cmd
+}
+
+func (f *versionFlags) run(cmd *cobra.Command, _ []string) error {
+	if f.json {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(toolInfo())
+	}
+	_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
+	return err
 }
