@@ -71,7 +71,8 @@ func TestAdviceNamesRealFlags(t *testing.T) {
 		}
 		require := func(known []string, text, owner string) {
 			for _, m := range flagName.FindAllStringSubmatch(text, -1) {
-				if checked++; !slices.Contains(known, m[1]) {
+				checked++
+				if !slices.Contains(known, m[1]) {
 					t.Errorf("%s: --%s is not a flag of %s: %.200q", file, m[1], owner, text)
 				}
 			}

@@ -76,7 +76,8 @@ PASSWORD=%[1]s
 	address := fmt.Sprintf("http://me:%s@%s/?token=%[1]s", canary, s.Monitor)
 	for _, format := range pageFormats {
 		out, err := runDoctor(t, address, log, "-v", "-o", format) // the exit code is the diagnosis
-		if out += errorText(err); !strings.Contains(out, "alpha") || strings.Contains(out, canary) {
+		out += errorText(err)
+		if !strings.Contains(out, "alpha") || strings.Contains(out, canary) {
 			t.Errorf("%s contains a secret, or does not mention alpha:\n%s", format, out)
 		}
 	}

@@ -45,7 +45,8 @@ func TestHelpGroups(t *testing.T) {
 		rest := help
 		for _, want := range []string{"Workload:", "--streams", "Server:", "max_concurrent_io", "Run:", "--duration", "Gate:", "--threshold", "Output:", "--help-all"} {
 			var found bool
-			if _, rest, found = strings.Cut(rest, want); !found {
+			_, rest, found = strings.Cut(rest, want)
+			if !found {
 				t.Fatalf("%s --help lacks %q, or has it out of order:\n%s", command, want, help)
 			}
 		}
