@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"storebench/internal/engine"
 	"storebench/results"
@@ -21,17 +20,36 @@ type benchFlags struct {
 	engine.BenchRequest
 }
 
-// benchInputs has the inputs that each flag sets. The other groupFlags set only the workload.
+// benchInputs maps a flag to the inputs of a benchmark that it sets. See inputsOfFlag.
 var benchInputs = map[string]engine.Input{
-	"concurrency": engine.InputConcurrency, "size": engine.InputSize, "cipher": engine.InputCipher,
-	"io-semaphore": engine.InputSemaphore, "server-version": engine.InputSemaphore, "sync": engine.InputSync,
-	"compression":   engine.InputCompression,
-	"profile":       engine.InputLimits | engine.InputSubjects,
-	"kind":          engine.InputLimits | engine.InputSubjects,
-	"stream-config": engine.InputLimits | engine.InputSubjects,
-	"keys":          engine.InputSubjects, "streams": engine.InputSubjects,
-	"consumers": engine.InputSubjects, "fanout": engine.InputSubjects,
-	"nats-server": engine.InputCluster, "memory-dir": engine.InputCluster,
+	"concurrency":    engine.InputConcurrency,
+	"size":           engine.InputSize,
+	"cipher":         engine.InputCipher,
+	"io-semaphore":   engine.InputSemaphore,
+	"server-version": engine.InputSemaphore,
+	"sync":           engine.InputSync,
+	"compression":    engine.InputCompression,
+	"profile":        engine.InputLimits | engine.InputSubjects,
+	"kind":           engine.InputLimits | engine.InputSubjects,
+	"stream-config":  engine.InputLimits | engine.InputSubjects,
+	"keys":           engine.InputSubjects,
+	"streams":        engine.InputSubjects,
+	"consumers":      engine.InputSubjects,
+	"fanout":         engine.InputSubjects,
+	"nats-server":    engine.InputCluster,
+	"memory-dir":     engine.InputCluster,
+}
+
+// inputsOfFlag returns the inputs of a benchmark that a flag sets. It returns 0 for a flag that does not
+// depend on the selected probes, such as --duration.
+func inputsOfFlag(name string) engine.Input {
+	if inputs, ok := benchInputs[name]; ok {
+		return inputs
+	}
+	if slices.Contains(groupFlagNames(), name) {
+		return engine.InputWorkload
+	}
+	return 0
 }
 
 func newBench() *cobra.Command {
@@ -75,14 +93,33 @@ Guide: docs/benchmark.md`,
 		Args:       cobra.MaximumNArgs(1),
 		RunE:       f.run,
 	}
-	f.addGroupFlags(cmd, "size", "get-rate")
+	f.addTo(cmd)
+	return cmd
+}
+
+func (f *benchFlags) addTo(cmd *cobra.Command) {
+	f.addGroupFlagsExcept(cmd, "size", "get-rate") // --size is a list here, and bench reports no gets
 	f.addVersionAndSync(cmd)
 	f.runFlags.addTo(cmd, "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)",
 		render.BenchFormats)
+	f.addCellFlags(cmd)
+	f.Rounds = 3
+	addFlag(cmd, &f.Rounds, "rounds", wholeNumber(1, 1000), "measure each cell `N` times (default 3)")
+	f.out.addHistogram(cmd)
+	flags := cmd.Flags()
+	flags.Lookup("profile").Usage = "`NAME` or file of the profile with the base workload"
+	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
+	flags.Lookup("verbose").Usage = "also print the other measurements of each cell"
+	markRare(cmd, "rounds", "profile", "consumers", "replicas", "fanout", "kind", "stream-config", "stored")
+}
+
+// addCellFlags adds the lists whose combinations are the cells of the benchmark.
+func (f *benchFlags) addCellFlags(cmd *cobra.Command) {
 	all, byDefault := engine.BenchProbes()
+	optional := all[len(byDefault):]
 	addListFlag(cmd, &f.Probes, "probe", nonEmpty, "fsync,lastChecksum",
 		fmt.Sprintf("`LIST` of probes (default: %s; also: %s)",
-			strings.Join(byDefault, ", "), strings.Join(all[len(byDefault):], ", ")))
+			strings.Join(byDefault, ", "), strings.Join(optional, ", ")))
 	addListFlag(cmd, &f.Concurrency, "concurrency", concurrency, "1,8,64",
 		"`LIST` of concurrency levels (default: 1,8,64)")
 	addListFlag(cmd, &f.Semaphores, "io-semaphore", semaphoreSize, "4,16,4096",
@@ -91,19 +128,10 @@ Guide: docs/benchmark.md`,
 		"`LIST` of ciphers: none, chacha or aes (default: chacha for last-checksum, and otherwise none)")
 	addListFlag(cmd, &f.Sizes, "size", messageSize, "512,2KiB",
 		"`LIST` of message sizes, such as 512,2KiB (default: 2300 for fsync, and otherwise 1KiB)")
-	f.Rounds = 3
-	addFlag(cmd, &f.Rounds, "rounds", count(1, 1000), "measure each cell `N` times (default 3)")
-	f.out.addHistogram(cmd)
-	flags := cmd.Flags()
-	flags.Lookup("profile").Usage = "`NAME` or file of the profile with the base workload"
-	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
-	flags.Lookup("verbose").Usage = "also print the other measurements of each cell"
-	markRare(cmd, "rounds", "profile", "consumers", "replicas", "fanout", "kind", "stream-config", "stored")
-	return cmd
 }
 
 func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
-	if err := f.checkEffect(cmd); err != nil {
+	if err := f.rejectIneffectiveFlags(cmd); err != nil {
 		return err
 	}
 	base, err := f.volumeRequest(cmd, args)
@@ -111,25 +139,28 @@ func (f *benchFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	req := f.BenchRequest
-	req.Workload, req.Duration, req.Runner = base.Profile.Workload, base.Duration, base.Runner
-	return f.runAndReport(cmd, &req.Runner, inspecting, func(ctx context.Context) (results.File, error) {
+	req.Workload = base.Profile.Workload
+	req.Duration = base.Duration
+	req.Runner = base.Runner
+	return f.runAndReport(cmd, &req.Runner, inspectingStatus, func(ctx context.Context) (results.File, error) {
 		bench, err := engine.Bench(ctx, req)
 		return results.File{Bench: bench}, err
 	})
 }
 
-// checkEffect rejects a flag that affects none of the selected probes.
-func (f *benchFlags) checkEffect(cmd *cobra.Command) error {
+// rejectIneffectiveFlags returns a usage error if a given flag affects none of the selected probes.
+func (f *benchFlags) rejectIneffectiveFlags(cmd *cobra.Command) error {
 	used, err := engine.BenchInputs(f.Probes)
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		input := benchInputs[flag.Name]
-		if input == 0 && slices.Contains(groupFlagNames(), flag.Name) {
-			input = engine.InputWorkload
+	if err != nil {
+		return err
+	}
+	for _, name := range givenFlags(cmd) {
+		inputs := inputsOfFlag(name)
+		if inputs != 0 && inputs&used == 0 {
+			selected := cmp.Or(strings.Join(f.Probes, ", "), "the default probes")
+			affected := strings.Join(engine.ProbesWith(inputs), ",")
+			return usagef("--%s has no effect on %s; it applies to --probe %s", name, selected, affected)
 		}
-		if err == nil && input != 0 && used&input == 0 {
-			err = usagef("--%s has no effect on %s; it applies to --probe %s", flag.Name,
-				cmp.Or(strings.Join(f.Probes, ", "), "the default probes"), strings.Join(engine.ProbesWith(input), ","))
-		}
-	})
-	return err
+	}
+	return nil
 }

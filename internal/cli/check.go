@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,14 +20,22 @@ import (
 // checkFlags are the flags of check.
 type checkFlags struct {
 	runFlags
-	thresholds                        []profiles.Threshold
-	only, skip, skipIfExists          []string
-	concurrency                       int
-	maxFootprint                      units.Size
-	allowLive, precondition, failFast bool
-	baseline                          string
-	maxRegression                     *float64
-	login                             loginFlags
+	login loginFlags
+
+	// What runs, and under which conditions.
+	only         []string // --probe
+	skip         []string
+	skipIfExists []string
+	concurrency  int
+	maxFootprint units.Size
+	allowLive    bool
+	precondition bool
+
+	// What fails the check.
+	thresholds    []profiles.Threshold
+	failFast      bool
+	baseline      string   // path of a result file
+	maxRegression *float64 // --fail-on-regression as a fraction, or nil
 }
 
 func newCheck() *cobra.Command { return new(checkFlags).command() }
@@ -53,16 +60,18 @@ Guides: docs/check.md, docs/cluster.md, docs/ci.md`,
 	f.runFlags.addTo(cmd, "run `TIME`, such as 5m (default: the profile's)", render.CheckFormats)
 	f.out.addVerdictFlags(cmd, &f.thresholds)
 	f.out.addHistogram(cmd)
-	f.addRunFlags(cmd)
+	f.addStepFlags(cmd)
 	f.addGateFlags(cmd)
 	f.login.addTo(cmd)
-	cmd.Flags().Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from ($NATS_CREDS for the former)"
+	cmd.Flags().Lookup("creds").Usage = "credentials `FILE` for nats://HOST and --workload-from " +
+		"($NATS_CREDS for the former)"
 	markRare(cmd, "context", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
 		"js-domain", "inbox-prefix", "histogram")
 	return cmd
 }
 
-func (f *checkFlags) addRunFlags(cmd *cobra.Command) {
+// addStepFlags adds the flags that select the steps, and the conditions under which they run.
+func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	addListFlag(cmd, &f.only, "probe", nonEmpty, "fsync,workload",
 		"run only this `LIST` of the profile's steps, such as fsync,lastChecksum; a pass is then INCOMPLETE")
@@ -82,6 +91,7 @@ func (f *checkFlags) addRunFlags(cmd *cobra.Command) {
 	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists")
 }
 
+// addGateFlags adds --fail-fast and the flags that compare the check with a baseline.
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.failFast, "fail-fast", true,
 		"stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
@@ -93,7 +103,7 @@ func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	markRare(cmd, "fail-fast", "quiet", "server-version")
 }
 
-// defaultRegression is the default of --fail-on-regression.
+// defaultRegression is the default of --fail-on-regression, as a fraction.
 const defaultRegression = 0.2
 
 // volumeOnlyFlags do not apply to a running cluster.
@@ -103,68 +113,98 @@ var volumeOnlyFlags = []string{
 }
 
 func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
-	skip, err := skipsCheck(cmd.Context(), cmd.ErrOrStderr(), f.skipIfExists)
+	skip, err := shouldSkipCheck(cmd.Context(), cmd.ErrOrStderr(), f.skipIfExists)
 	if skip || err != nil {
 		return err
 	}
-	f.login.Creds = f.from.Creds
-	ofCluster, err := f.login.selectsCluster(cmd, args, "creds")
+	f.login.Creds = f.from.Creds // the workload flags own --creds, which serves both purposes
+	forCluster, err := f.login.selectsCluster(cmd, args, "creds")
 	if err != nil {
 		return err
 	}
-	req, err := f.checkRequest(cmd, args, ofCluster)
+	req, err := f.checkRequest(cmd, args, forCluster)
 	if err != nil {
 		return err
 	}
-	if ofCluster {
+	if forCluster {
 		return f.runAndReport(cmd, &req.Runner, "connecting", func(ctx context.Context) (results.File, error) {
 			run, err := remote.Check(ctx, f.login.Login, req, f.maxFootprint)
 			return results.File{Check: run}, err
 		})
 	}
-	return f.runAndReport(cmd, &req.Runner, inspecting, func(ctx context.Context) (results.File, error) {
+	return f.runAndReport(cmd, &req.Runner, inspectingStatus, func(ctx context.Context) (results.File, error) {
 		run, err := engine.Check(ctx, req)
 		return results.File{Check: run}, err
 	})
 }
 
 // checkRequest returns the request for a running cluster, or for the directory in args.
-func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, ofCluster bool) (req engine.Request, err error) {
-	if err := f.checkCombination(cmd, ofCluster); err != nil {
+func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, forCluster bool) (req engine.Request, err error) {
+	if err := f.rejectConflicts(cmd, forCluster); err != nil {
 		return req, err
 	}
-	if ofCluster {
-		req, err = f.request(cmd, true)
+	if forCluster {
+		req, err = f.request(cmd, forCluster)
 	} else {
 		req, err = f.volumeRequest(cmd, args)
 	}
 	if err != nil {
 		return req, err
 	}
-	req.Thresholds, req.Concurrency, req.Only, req.Skip = f.thresholds, f.concurrency, f.only, f.skip
-	req.FailFast, req.AllowLive, req.Precondition = f.failFast, f.allowLive, f.precondition
-	server := req.Profile.Workload.Server
-	hasMemoryLimit := server.Memory > 0 && !server.MemoryAssumed && !ofCluster
-	if hasMemoryLimit && slices.Contains(req.Profile.Steps, "catchup") {
-		t, err := profiles.ParseThreshold(fmt.Sprint(metrics.CatchupMemory, " < ", server.Memory))
-		if err != nil {
-			return req, usagef("--memory-limit: %w", err)
+	req.Thresholds = f.thresholds
+	req.Concurrency = f.concurrency
+	req.Only = f.only
+	req.Skip = f.skip
+	req.FailFast = f.failFast
+	req.AllowLive = f.allowLive
+	req.Precondition = f.precondition
+	if !forCluster {
+		if err := addCatchupMemoryThreshold(&req); err != nil {
+			return req, err
 		}
-		req.Thresholds = append(req.Thresholds, t)
 	}
 	if f.baseline != "" {
-		req.Baseline = &compare.Baseline{Threshold: *cmp.Or(f.maxRegression, new(defaultRegression))}
-		req.Baseline.Run, err = readCheck(cmd.Context(), f.baseline)
+		req.Baseline, err = f.readBaseline(cmd.Context())
 	}
 	return req, err
 }
 
-// checkCombination rejects flags that contradict each other or the target.
-func (f *checkFlags) checkCombination(cmd *cobra.Command, ofCluster bool) error {
+// addCatchupMemoryThreshold requires a catch-up to fit in the server's memory. It does nothing if that memory
+// size is only assumed, or if the profile has no catch-up.
+func addCatchupMemoryThreshold(req *engine.Request) error {
+	server := req.Profile.Workload.Server
+	hasMemoryLimit := server.Memory > 0 && !server.MemoryAssumed
+	if !hasMemoryLimit || !slices.Contains(req.Profile.Steps, "catchup") {
+		return nil
+	}
+	threshold, err := profiles.ParseThreshold(fmt.Sprint(metrics.CatchupMemory, " < ", server.Memory))
+	if err != nil {
+		return usagef("--memory-limit: %w", err)
+	}
+	req.Thresholds = append(req.Thresholds, threshold)
+	return nil
+}
+
+// readBaseline returns the run of --baseline, with the regression that the check may show against it.
+func (f *checkFlags) readBaseline(ctx context.Context) (*compare.Baseline, error) {
+	run, err := readCheck(ctx, f.baseline)
+	if err != nil {
+		return nil, err
+	}
+	baseline := &compare.Baseline{Run: run, Threshold: defaultRegression}
+	if f.maxRegression != nil {
+		baseline.Threshold = *f.maxRegression
+	}
+	return baseline, nil
+}
+
+// rejectConflicts returns a usage error for flags that contradict each other, or that do not apply to the
+// target, which is a running cluster or a directory.
+func (f *checkFlags) rejectConflicts(cmd *cobra.Command, forCluster bool) error {
 	switch {
 	case f.maxRegression != nil && f.baseline == "":
 		return usagef("--fail-on-regression requires --baseline")
-	case ofCluster:
+	case forCluster:
 		return failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
 			volumeOnlyFlags...)
 	case f.precondition && f.allowLive:

@@ -15,12 +15,15 @@ import (
 // loginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
 type loginFlags struct{ monitor.Login }
 
-// loginFlag is a flag of loginFlags, with its environment variable if it has one.
+// loginFlag describes a string flag of loginFlags.
 type loginFlag struct {
-	value            *string
-	name, env, usage string
+	value *string
+	name  string
+	env   string // the environment variable that supplies its default, or ""
+	usage string
 }
 
+// table returns the string flags, bound to the fields of f.
 func (f *loginFlags) table() []loginFlag {
 	return []loginFlag{
 		{
@@ -48,7 +51,7 @@ func loginFlagNames() (names []string) {
 	return append(names, "tlsfirst")
 }
 
-// addTo adds the flags, other than those that cmd has already.
+// addTo adds the flags to cmd. It skips any that cmd already has, as check has --creds.
 func (f *loginFlags) addTo(cmd *cobra.Command) {
 	for _, flag := range f.table() {
 		if flag.env != "" {
@@ -61,21 +64,30 @@ func (f *loginFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.TLSFirst, "tlsfirst", false, "do the TLS handshake before the server's greeting")
 }
 
+// hostAndPort matches an argument such as nats:4222, which could be an address or a directory.
 var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+$`)
 
-// selectsCluster reports whether the command is for a running cluster, and completes the login if so. With
-// a directory it returns a usage error for any login flag but those in shared.
-func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, shared ...string) (bool, error) {
-	if len(args) == 1 && hostAndPort.MatchString(args[0]) {
+// clientSchemes are the schemes of a NATS client URL. The empty one stands for no URL, as with --context.
+var clientSchemes = []string{"", "nats", "tls", "ws", "wss"}
+
+// selectsCluster reports whether the command's target is a running cluster: args holds a URL, or is empty and
+// --context is given. If so, it completes the login from the URL and the environment. Otherwise it returns a
+// usage error for any given login flag, except for sharedFlags, which have another use in the command.
+func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, sharedFlags ...string) (bool, error) {
+	hasArg := len(args) == 1
+	switch {
+	case hasArg && hostAndPort.MatchString(args[0]):
 		return false, usagef("use nats://%s for a cluster, or ./%[1]s for a directory", args[0])
-	}
-	if len(args) == 1 && strings.Contains(args[0], "://") {
+	case hasArg && strings.Contains(args[0], "://"):
 		f.URL = args[0]
-	} else if len(args) == 1 || f.Context == "" {
-		own := slices.DeleteFunc(loginFlagNames(), func(name string) bool { return slices.Contains(shared, name) })
-		return false, failIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory", own...)
+	case hasArg || f.Context == "":
+		isShared := func(name string) bool { return slices.Contains(sharedFlags, name) }
+		clusterOnly := slices.DeleteFunc(loginFlagNames(), isShared)
+		return false, failIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory",
+			clusterOnly...)
 	}
-	if scheme, _, _ := strings.Cut(f.URL, "://"); !slices.Contains([]string{"", "nats", "tls", "ws", "wss"}, scheme) {
+	scheme, _, _ := strings.Cut(f.URL, "://")
+	if !slices.Contains(clientSchemes, scheme) {
 		return false, usagef("expected a directory, or a client URL such as nats://HOST:4222")
 	}
 	for _, flag := range f.table() {

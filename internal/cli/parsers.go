@@ -20,29 +20,41 @@ import (
 // parser converts the text of a flag. Its error states the accepted values.
 type parser[T any] func(text string) (T, error)
 
-// quantity matches a number, with optional thousands separators, and its suffix.
-var quantity = regexp.MustCompile(`^([1-9]\d{0,2}(?:[,_]\d{3})+(?:\.\d+)?|\d*\.?\d+) *(\D*)$`)
+// The patterns of a number.
+const (
+	groupedNumber = `[1-9]\d{0,2}(?:[,_]\d{3})+(?:\.\d+)?` // 10,000 or 1_000.5
+	plainNumber   = `\d*\.?\d+`                            // 10000, 1.5 or .5
+)
 
-// splitQuantity returns the digits of text without separators, and its suffix.
+// quantity matches a number, with optional thousands separators, and its suffix.
+var quantity = regexp.MustCompile(`^(` + groupedNumber + `|` + plainNumber + `) *(\D*)$`)
+
+// splitQuantity splits text such as "1,024 KiB" into its number without separators, and its suffix.
 func splitQuantity(text string) (digits, suffix string, ok bool) {
-	m := quantity.FindStringSubmatch(text)
-	if m == nil {
+	match := quantity.FindStringSubmatch(text)
+	if match == nil {
 		return "", "", false
 	}
-	return strings.NewReplacer(",", "", "_", "").Replace(m[1]), m[2], true
+	digits = strings.NewReplacer(",", "", "_", "").Replace(match[1])
+	return digits, match[2], true
 }
 
-// parseNumber parses 5000, 5k, 1.5M, 10,000 or 10_000. It rejects 5m, which could mean milli or
-// per minute.
-func parseNumber(text string) (float64, bool) {
+// exponentBySuffix translates the suffix of a number to scientific notation.
+var exponentBySuffix = map[string]string{"": "", "k": "e3", "K": "e3", "M": "e6"}
+
+// parseNumber parses a number from 0 to math.MaxInt32, such as 5000, 5k, 1.5M, 10,000 or 10_000. It rejects
+// 5m, which could mean milli or per minute.
+func parseNumber(text string) (number float64, ok bool) {
 	digits, suffix, ok := splitQuantity(text)
-	exponent, known := map[string]string{"": "", "k": "e3", "K": "e3", "M": "e6"}[suffix]
-	x, err := strconv.ParseFloat(digits+exponent, 64)
-	wellFormed := ok && known && err == nil
-	return x, wellFormed && x <= math.MaxInt32
+	exponent, knownSuffix := exponentBySuffix[suffix]
+	if !ok || !knownSuffix {
+		return 0, false
+	}
+	number, err := strconv.ParseFloat(digits+exponent, 64)
+	return number, err == nil && number <= math.MaxInt32
 }
 
-// bitUnit matches Gb and Gib, but not gb, whose case says nothing.
+// bitUnit matches units of bits, such as Gb and Gib. An all-lowercase unit such as gb is taken as bytes.
 var bitUnit = regexp.MustCompile(`^[A-Z]i?b$`)
 
 // parseSize parses a positive size: 512, 1kb, 1K, 2KiB, "1 MiB", 9GB or 24Gi. Units with an i
@@ -52,7 +64,7 @@ func parseSize(text string) (size units.Size, ok bool) {
 	if bitUnit.MatchString(unit) {
 		return 0, false
 	}
-	unit = strings.TrimSuffix(strings.ToUpper(unit), "B") + "B"
+	unit = strings.TrimSuffix(strings.ToUpper(unit), "B") + "B" // k, K, kb and KB all become KB
 	err := size.UnmarshalText([]byte(digits + unit))
 	return size, ok && err == nil && size > 0
 }
@@ -66,7 +78,7 @@ func byteSize(text string) (units.Size, error) {
 	return size, nil
 }
 
-// messageSize is byteSize, up to the largest message of a workload.
+// messageSize parses a positive size up to that of the largest message of a workload.
 func messageSize(text string) (units.Size, error) {
 	size, err := byteSize(text)
 	if size > workload.MaxMessageSize {
@@ -81,38 +93,39 @@ var perSecond = regexp.MustCompile(` *(msgs?)?/s(ec)?$`)
 
 // messageRate parses a rate such as "5k msg/s".
 func messageRate(text string) (float64, error) {
-	x, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
-	if !ok || x == 0 || x > workload.MaxRate {
+	rate, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
+	if !ok || rate == 0 || rate > workload.MaxRate {
 		return 0, errors.New("expected msg/s above zero and up to 100M, such as 5000, 5k or 1.5M")
 	}
-	return x, nil
+	return rate, nil
 }
 
 // getRate parses a rate of gets, which may be zero.
 func getRate(text string) (float64, error) {
-	x, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
-	if !ok || x > workload.MaxRate {
+	rate, ok := parseNumber(perSecond.ReplaceAllString(text, ""))
+	if !ok || rate > workload.MaxRate {
 		return 0, errors.New("expected gets/s up to 100M, such as 30 or 5k")
 	}
-	return x, nil
+	return rate, nil
 }
 
 // positiveNumber parses a number above zero, which may be fractional.
 func positiveNumber(text string) (float64, error) {
-	x, ok := parseNumber(text)
-	if !ok || x == 0 {
+	number, ok := parseNumber(text)
+	if !ok || number == 0 {
 		return 0, errors.New("expected a number above zero, such as 1 or 2.5")
 	}
-	return x, nil
+	return number, nil
 }
 
-// syncInterval parses a value of sync_interval, or default. As in nats.conf, a bare number is seconds.
+// syncInterval parses "default", "always" or a duration. As in nats.conf, a bare number is seconds.
 func syncInterval(text string) (*workload.SyncInterval, error) {
 	if d, err := parseDuration(text); err == nil {
 		text = d.String()
 	}
 	interval := new(workload.SyncInterval)
-	return interval, interval.UnmarshalText([]byte(strings.ToLower(text)))
+	err := interval.UnmarshalText([]byte(strings.ToLower(text)))
+	return interval, err
 }
 
 // cipherName accepts none, or a value of cipher in nats.conf.
@@ -136,6 +149,7 @@ func parseDuration(text string) (time.Duration, error) {
 	return d, nil
 }
 
+// runDuration parses the duration of a run.
 func runDuration(text string) (time.Duration, error) {
 	d, err := parseDuration(text)
 	if err == nil && d < profiles.MinDuration {
@@ -144,27 +158,29 @@ func runDuration(text string) (time.Duration, error) {
 	return d, err
 }
 
-// count returns a parser of whole numbers from low to high.
-func count(low, high int) parser[int] {
+// wholeNumber returns a parser of whole numbers from low to high, inclusive.
+func wholeNumber(low, high int) parser[int] {
 	return func(text string) (int, error) {
-		x, ok := parseNumber(text)
-		if !ok || x != math.Trunc(x) || x < float64(low) || x > float64(high) {
+		number, ok := parseNumber(text)
+		isWhole := ok && number == math.Trunc(number)
+		if !isWhole || number < float64(low) || number > float64(high) {
 			return 0, fmt.Errorf("expected a whole number from %d to %s", low, units.Comma(int64(high)))
 		}
-		return int(x), nil
+		return int(number), nil
 	}
 }
 
-// The parsers of a concurrency, and of max_concurrent_io.
+// The parsers of --concurrency and --io-semaphore.
 var (
-	concurrency   = count(1, 1024)
-	semaphoreSize = count(workload.MinSemaphore, workload.MaxSemaphore)
+	concurrency   = wholeNumber(1, 1024)
+	semaphoreSize = wholeNumber(workload.MinSemaphore, workload.MaxSemaphore)
 )
 
 // oneOf returns a parser that accepts one of the choices, ignoring case.
 func oneOf(choices ...string) parser[string] {
 	return func(text string) (string, error) {
-		if text = strings.ToLower(text); slices.Contains(choices, text) {
+		text = strings.ToLower(text)
+		if slices.Contains(choices, text) {
 			return text, nil
 		}
 		last := len(choices) - 1
@@ -188,24 +204,28 @@ func serverVersion(text string) (string, error) {
 	return text, nil
 }
 
-// percentage parses a percentage such as 20% as a fraction.
+// percentage parses a percentage such as 20% as a fraction. It returns a pointer so that 0% differs from a
+// flag that was not given.
 func percentage(text string) (*float64, error) {
+	const maxPercent = 1e6
 	number, isPercent := strings.CutSuffix(text, "%")
-	x, err := strconv.ParseFloat(number, 64)
-	if inRange := x >= 0 && x < 1e6; err != nil || !isPercent || !inRange {
+	percent, err := strconv.ParseFloat(number, 64)
+	inRange := percent >= 0 && percent < maxPercent // false for NaN
+	if err != nil || !isPercent || !inRange {
 		return nil, errors.New("expected a percentage such as 20%")
 	}
-	return new(x / 100), nil
+	return new(percent / 100), nil
 }
 
 // parseReserve parses a size, or a percentage of the volume.
 func parseReserve(text string) (runner.Reserve, error) {
 	if number, isPercent := strings.CutSuffix(text, "%"); isPercent {
-		x, err := strconv.ParseFloat(number, 64)
-		if err != nil || !(x > 0 && x < 100) {
+		percent, err := strconv.ParseFloat(number, 64)
+		inRange := percent > 0 && percent < 100 // false for NaN
+		if err != nil || !inRange {
 			return runner.Reserve{}, errors.New("expected a percentage between 0% and 100%")
 		}
-		return runner.Reserve{Fraction: x / 100}, nil
+		return runner.Reserve{Fraction: percent / 100}, nil
 	}
 	size, ok := parseSize(text)
 	if !ok {

@@ -15,8 +15,9 @@ import (
 // planFlags are the flags of plan.
 type planFlags struct {
 	runFlags
-	thresholds                []profiles.Threshold
-	requirements, compareSync bool
+	thresholds   []profiles.Threshold
+	requirements bool
+	compareSync  bool
 }
 
 func newPlan() *cobra.Command {
@@ -84,7 +85,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	req.Thresholds = f.thresholds
-	return f.runAndReport(cmd, &req.Runner, inspecting, func(ctx context.Context) (results.File, error) {
+	return f.runAndReport(cmd, &req.Runner, inspectingStatus, func(ctx context.Context) (results.File, error) {
 		plan, err := engine.Plan(ctx, req, f.compareSync)
 		return results.File{Plan: plan}, err
 	})
@@ -114,9 +115,11 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return asUsage(err)
 	}
-	if f.from.Locations != nil && f.group["rate"] == "" {
+	rateIsDiscovered := f.from.Locations != nil && f.groupValues["rate"] == ""
+	if rateIsDiscovered {
 		report.AssumeObservedLoad()
 	}
+	// The requirements have other formats than the report of a plan.
 	f.out.formats = append(slices.Clip(pageFormats), summaryFormat)
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err

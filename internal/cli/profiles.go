@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"reflect"
 	"runtime"
 	"slices"
@@ -18,33 +17,51 @@ import (
 )
 
 func newProfiles() *cobra.Command {
-	cmd := newParent("profiles", "List, show and validate profiles",
-		&cobra.Command{
-			Use: "list", Short: "List the built-in profiles", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) },
-		},
-		newShowProfile(),
-		&cobra.Command{
-			Use: "validate FILE...", Short: "Validate profiles without running them", Args: cobra.MinimumNArgs(1),
-			Example: "  storebench profiles validate mine.yaml",
-			RunE: func(cmd *cobra.Command, args []string) error {
-				for _, name := range args {
-					p, err := loadProfile(cmd.Context(), name)
-					if err != nil {
-						return err
-					}
-					if err := validateProfile(p); err != nil {
-						return fmt.Errorf("%s: %w", name, err)
-					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d thresholds\n",
-						name, len(p.Steps), len(p.Thresholds))
-				}
-				return nil
-			},
-		},
-	)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return listProfiles(cmd.OutOrStdout()) }
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the built-in profiles",
+		Args:  cobra.NoArgs,
+		RunE:  listProfiles,
+	}
+	validate := &cobra.Command{
+		Use:     "validate FILE...",
+		Short:   "Validate profiles without running them",
+		Example: "  storebench profiles validate mine.yaml",
+		Args:    cobra.MinimumNArgs(1),
+		RunE:    validateProfiles,
+	}
+	cmd := newParent("profiles", "List, show and validate profiles", list, newShowProfile(), validate)
+	cmd.RunE = listProfiles // list is the default subcommand
 	return cmd
+}
+
+// listProfiles runs profiles list.
+func listProfiles(cmd *cobra.Command, _ []string) error {
+	for _, name := range profiles.Names() {
+		p, err := profiles.Load(name)
+		if err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%-21s  %s\n", name, p.Description); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// validateProfiles runs profiles validate. It stops at the first invalid profile.
+func validateProfiles(cmd *cobra.Command, names []string) error {
+	for _, name := range names {
+		p, err := loadProfile(cmd.Context(), name)
+		if err != nil {
+			return err
+		}
+		if err := validateProfile(p); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: valid, %d steps, %d thresholds\n", name, len(p.Steps), len(p.Thresholds))
+	}
+	return nil
 }
 
 // validateProfile returns the error that check would give for p before it touches a volume.
@@ -59,7 +76,8 @@ func validateProfile(p *profiles.Profile) error {
 func newShowProfile() *cobra.Command {
 	f := &workloadFlags{draft: true}
 	cmd := &cobra.Command{
-		Use: "show PROFILE", Short: "Print a profile, optionally with another workload", Args: cobra.ExactArgs(1),
+		Use:   "show PROFILE",
+		Short: "Print a profile, optionally with another workload",
 		Long: `Print a profile as YAML. Workload and server flags replace its workload. Save
 the output, edit it, and pass the file to --profile. For a few changes, write a
 file with "extends: raft" and only the keys that differ.
@@ -68,51 +86,69 @@ Guide: docs/configuration.md`,
 		Example: `  storebench profiles show raft > mine.yaml
   storebench profiles show raft --rate 5000 --size 2KiB --streams 20 --consumers 100 > mine.yaml
   storebench profiles show raft --workload-from nats-0:8222 --cipher none > mine.yaml`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			source, err := readSource(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			text, err := f.profileText(cmd, source)
-			if err != nil {
-				return err
-			}
-			_, err = cmd.OutOrStdout().Write(text)
-			return err
-		},
+		Args: cobra.ExactArgs(1),
+		RunE: f.showProfile,
 	}
 	f.addTo(cmd)
 	return cmd
 }
 
-// profileText returns the profile as YAML, with the workload that the flags select.
+// showProfile runs profiles show.
+func (f *workloadFlags) showProfile(cmd *cobra.Command, args []string) error {
+	source, err := readProfileSource(cmd.Context(), args[0])
+	if err != nil {
+		return err
+	}
+	text, err := f.profileText(cmd, source)
+	if err != nil {
+		return err
+	}
+	_, err = cmd.OutOrStdout().Write(text)
+	return err
+}
+
+// profileText returns the profile as YAML, with the workload that the flags select. If the flags change
+// nothing, it returns the original text, which keeps its comments.
 func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) ([]byte, error) {
 	p, err := source.Parse()
 	if err != nil {
 		return nil, asUsage(err)
 	}
-	original, before := p.ID(), p.Workload.Clone()
-	found, err := f.apply(cmd, &p.Workload, false)
+	originalID := p.ID()
+	originalWorkload := p.Workload.Clone()
+	extras, err := f.apply(cmd, &p.Workload, false)
 	if err != nil {
 		return nil, err
 	}
-	if reflect.DeepEqual(p.Workload, before) {
+	if reflect.DeepEqual(p.Workload, originalWorkload) {
 		return source.Text, nil
 	}
-	if slices.Contains(profiles.Names(), p.Name) { // a built-in name and version identify the original workload
-		p.Name, p.Version, p.Extends, p.Thresholds = "my-"+p.Name, 1, p.Name, nil
-		p.Description = fmt.Sprintf("The steps and thresholds of %s with a custom workload.", original)
+	if slices.Contains(profiles.Names(), p.Name) {
+		// A built-in name and version identify the original workload, so the result becomes a new profile that
+		// inherits the thresholds.
+		p.Extends = p.Name
+		p.Name = "my-" + p.Name
+		p.Version = 1
+		p.Thresholds = nil
+		p.Description = fmt.Sprintf("The steps and thresholds of %s with a custom workload.", originalID)
 	}
-	var comments []byte
-	for _, note := range found.notes {
-		comments = fmt.Appendf(comments, "# %s\n", strings.ReplaceAll(escape.Terminal(note), "; ", "\n# "))
-	}
-	text, err := p.YAML(found.unknownRates...)
-	return append(comments, text...), err
+	text, err := p.YAML(extras.unknownRates...)
+	return append(yamlComments(extras.notes), text...), err
 }
 
-// readSource returns the unparsed text of a built-in profile or a file, which may be a pipe.
-func readSource(ctx context.Context, name string) (profiles.Source, error) {
+// yamlComments formats notes as YAML comments. Each semicolon-separated clause gets its own line.
+func yamlComments(notes []string) []byte {
+	var comments []byte
+	for _, note := range notes {
+		for clause := range strings.SplitSeq(escape.Terminal(note), "; ") {
+			comments = fmt.Appendf(comments, "# %s\n", clause)
+		}
+	}
+	return comments
+}
+
+// readProfileSource returns the unparsed text of a built-in profile or a file, which may be a pipe.
+func readProfileSource(ctx context.Context, name string) (profiles.Source, error) {
 	var source profiles.Source
 	err := cmderr.Interruptible(ctx, func() (err error) {
 		source, err = profiles.Read(name)
@@ -126,23 +162,10 @@ func readSource(ctx context.Context, name string) (profiles.Source, error) {
 
 // loadProfile parses a built-in profile or a profile file. An invalid one is a usage error.
 func loadProfile(ctx context.Context, name string) (*profiles.Profile, error) {
-	source, err := readSource(ctx, name)
+	source, err := readProfileSource(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	p, err := source.Parse()
 	return p, asUsage(err)
-}
-
-func listProfiles(w io.Writer) error {
-	for _, name := range profiles.Names() {
-		p, err := profiles.Load(name)
-		if err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintf(w, "%-21s  %s\n", name, p.Description); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -25,23 +25,30 @@ import (
 	"storebench/results"
 )
 
-// runFlags are the flags that check, plan and bench share. Each command adds the workload flags that it has.
+// runFlags are the flags that check, plan and bench share. addTo leaves out the workload flags, because bench
+// has only some of them.
 type runFlags struct {
 	workloadFlags
-	profile               string
-	duration              time.Duration
-	natsServer, memoryDir string
-	reserve               runner.Reserve
-	labels                map[string]string
-	out                   outputs
+	profile    string // name of a built-in profile, or a path
+	duration   time.Duration
+	natsServer string // path of a binary
+	memoryDir  string
+	reserve    runner.Reserve // --min-free
+	labels     map[string]string
+	out        outputs
 
-	// loadedProfile is set by a caller that has read the profile, because a pipe cannot be read again.
+	// loadedProfile, if set, is used instead of reading profile. A caller that has already read the profile
+	// sets it, because the file may be a pipe, which cannot be read twice.
 	loadedProfile *profiles.Profile
 }
 
-// addTo adds the flags. durationUsage describes --duration, and formats are those of the report.
+// defaultMinFree is the default of --min-free, as a fraction of the volume.
+const defaultMinFree = 0.05
+
+// addTo adds the flags to cmd. durationUsage is the help of --duration, and formats are the values of -o.
 func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []string) {
-	f.reserve, f.labels = runner.Reserve{Fraction: 0.05}, map[string]string{}
+	f.reserve = runner.Reserve{Fraction: defaultMinFree}
+	f.labels = map[string]string{}
 	cmd.Flags().StringVar(&f.profile, "profile", profiles.Default,
 		"`NAME` or file, such as quick or soak\n. It has the base workload, the steps and the thresholds. Built in: "+
 			strings.Join(profiles.Names(), ", "))
@@ -58,22 +65,29 @@ func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []str
 	markRare(cmd, "nats-server", "memory-dir", "min-free", "label")
 }
 
+// addLabel parses one value of --label.
 func (f *runFlags) addLabel(text string) error {
 	key, value, ok := strings.Cut(text, "=")
 	if _, duplicate := f.labels[key]; duplicate {
 		return fmt.Errorf("duplicate key %s", key)
-	} else if !ok || key == "" {
+	}
+	if !ok || key == "" {
 		return errors.New("expected KEY=VALUE")
 	}
 	f.labels[key] = value
 	return nil
 }
 
-// request returns what the flags say about a run. Its directory is the store_dir of --nats-config, if any.
-// ofCluster is set for a running cluster, which has its own server settings.
-func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Request, err error) {
-	req.Duration, req.Runner = f.duration, runner.Runner{
-		MemoryDir: f.memoryDir, Reserve: f.reserve, Tool: toolInfo(), Host: host.Describe(), Labels: f.labels,
+// request builds the engine's request from the flags. Its directory is the store_dir of --nats-config, if
+// any. forCluster is set if the target is a running cluster, which has its own server settings.
+func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Request, err error) {
+	req.Duration = f.duration
+	req.Runner = runner.Runner{
+		MemoryDir: f.memoryDir,
+		Reserve:   f.reserve,
+		Tool:      toolInfo(),
+		Host:      host.Describe(),
+		Labels:    f.labels,
 	}
 	req.Profile = f.loadedProfile
 	if req.Profile == nil {
@@ -83,26 +97,42 @@ func (f *runFlags) request(cmd *cobra.Command, ofCluster bool) (req engine.Reque
 		}
 	}
 	if f.natsServer != "" {
-		if req.Server, err = findServer(cmd.Context(), f.natsServer); err != nil {
+		req.Server, err = findServer(cmd.Context(), f.natsServer)
+		if err != nil {
 			return req, err
 		}
-		f.version = cmp.Or(f.version, req.Server.Version)
+		f.version = cmp.Or(f.version, req.Server.Version) // the binary supplies the default of --server-version
 	}
-	found, err := f.apply(cmd, &req.Profile.Workload, ofCluster)
-	if req.Dir, req.Notes = found.storeDir, found.notes; err != nil || ofCluster {
+	extras, err := f.workloadFlags.apply(cmd, &req.Profile.Workload, forCluster)
+	if err != nil {
 		return req, err
 	}
+	req.Dir = extras.storeDir
+	req.Notes = extras.notes
+	if !forCluster {
+		err = resolveServerDefaults(&req)
+	}
+	return req, err
+}
+
+// resolveServerDefaults fills in the server settings whose defaults depend on this machine and on the
+// server's version: the memory size and the I/O semaphore size.
+func resolveServerDefaults(req *engine.Request) error {
 	engine.ResolveMemory(&req.Profile.Workload, req.Host)
 	note, err := engine.ResolveServer(&req.Profile.Workload.Server, runtime.NumCPU())
 	if note != "" {
 		req.Notes = append(req.Notes, "I/O semaphore: "+note)
 	}
-	return req, asUsage(err)
+	return asUsage(err)
 }
 
-// volumeRequest is request for a run on the directory in args.
+// volumeRequest returns the request for a run on a directory. args holds that directory, or is empty if
+// --nats-config supplies it.
 func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.Request, err error) {
-	dir := strings.Join(args, "")
+	dir := ""
+	if len(args) > 0 {
+		dir = args[0]
+	}
 	switch {
 	case strings.Contains(dir, "://"):
 		return req, usagef("expected a directory: only check and clean take a running cluster")
@@ -112,43 +142,48 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 	if err := natsfs.CheckVersion(); err != nil {
 		return req, err
 	}
-	if req, err = f.request(cmd, false); err != nil {
+	req, err = f.request(cmd, false)
+	if err != nil {
 		return req, err
 	}
-	if req.Dir = cmp.Or(dir, req.Dir); req.Dir == "" {
+	req.Dir = cmp.Or(dir, req.Dir)
+	if req.Dir == "" {
 		return req, usagef("--nats-config has no store_dir: pass the directory to check")
 	}
 	return req, nil
 }
 
 // findServer returns the absolute path and the version of a nats-server binary.
-func findServer(ctx context.Context, binary string) (s runner.Server, err error) {
-	if s.Program, err = filepath.Abs(binary); err != nil {
-		return s, usagef("--nats-server %s: %w", binary, err)
+func findServer(ctx context.Context, binary string) (runner.Server, error) {
+	path, err := filepath.Abs(binary)
+	if err != nil {
+		return runner.Server{}, usagef("--nats-server %s: %w", binary, err)
 	}
-	s.Version, err = serverVersionTask.Call(ctx, s.Program, s.Program, worker.Timeouts{Idle: worker.IdleTimeout})
-	return s, worker.CommandError(ctx, err)
+	version, err := serverVersionTask.Call(ctx, path, path, worker.Timeouts{Idle: worker.IdleTimeout})
+	return runner.Server{Program: path, Version: version}, worker.CommandError(ctx, err)
 }
 
-// serverVersionTask runs a nats-server binary, which is killed when the worker's context is done.
-var serverVersionTask = worker.Define("read-server-version",
-	func(ctx context.Context, path string, out worker.Out[string]) error {
-		worker.ExitOnCancel(ctx)
-		version, err := testcluster.ProgramVersion(ctx, path)
-		if err != nil {
-			return usagef("--nats-server: %w", err)
-		}
-		out.Send(version)
-		return nil
-	})
+var serverVersionTask = worker.Define("read-server-version", sendServerVersion)
 
-// inspecting is the first progress message of a run on a volume.
-const inspecting = "inspecting the volume"
+// sendServerVersion runs in a worker and sends the version that a nats-server binary prints. The binary is
+// killed when ctx is done.
+func sendServerVersion(ctx context.Context, path string, out worker.Out[string]) error {
+	worker.ExitOnCancel(ctx)
+	version, err := testcluster.ProgramVersion(ctx, path)
+	if err != nil {
+		return usagef("--nats-server: %w", err)
+	}
+	out.Send(version)
+	return nil
+}
 
-// runAndReport calls execute with the progress of r on display, writes the report and saves the result. Its error
-// carries the exit code.
+// inspectingStatus is the first progress message of a run on a volume.
+const inspectingStatus = "inspecting the volume"
+
+// runAndReport calls execute, writes the report and saves the result. Meanwhile it displays the progress that
+// r emits, starting with status, so r must be the runner that execute uses. The error carries the exit code.
 func (f *runFlags) runAndReport(
-	cmd *cobra.Command, r *runner.Runner, message string, execute func(context.Context) (results.File, error),
+	cmd *cobra.Command, r *runner.Runner, status string, execute func(context.Context) (results.File, error),
 ) error {
 	ctx := cmd.Context()
 	if err := f.out.prepare(ctx); err != nil {
@@ -157,16 +192,18 @@ func (f *runFlags) runAndReport(
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, f.out.quiet, message)
+	progress := newProgress(os.Stderr, f.out.quiet, status)
 	r.Observe = progress.observe
 	r.ObserveLive = progress.setLive
 	file, err := execute(ctx)
 	progress.end()
 	if err != nil && ctx.Err() != nil {
 		return codeError(exitInterrupted)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
+
 	report := newRunReport(file)
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), report)
 	if writeErr != nil || !f.out.savesResult() {

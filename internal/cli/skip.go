@@ -11,9 +11,10 @@ import (
 	"storebench/internal/worker"
 )
 
-// skipsCheck implements --skip-if-exists, and prints why it returns true. The flag keeps a check
-// from blocking a server's restart, so a path that cannot be looked up also skips the check.
-func skipsCheck(ctx context.Context, out io.Writer, paths []string) (bool, error) {
+// shouldSkipCheck implements --skip-if-exists: it reports whether one of paths exists, and if so prints the
+// reason for skipping to out. The flag's purpose is that a check never blocks a server's restart, so a path
+// that cannot be looked up counts as existing.
+func shouldSkipCheck(ctx context.Context, out io.Writer, paths []string) (bool, error) {
 	for _, path := range paths {
 		exists, err := findPathTask.Call(ctx, path, path, worker.Timeouts{Idle: worker.IdleTimeout})
 		err = worker.CommandError(ctx, err)

@@ -21,21 +21,23 @@ import (
 	"storebench/profiles/workload"
 )
 
-// group is what the workload flags describe.
-type group = workload.StreamGroup
+// streamGroup is what the workload flags describe.
+type streamGroup = workload.StreamGroup
 
 // groupFlag is a flag that sets a part of a stream group.
 type groupFlag struct {
-	name, usage string
-	rare        bool
-	set         func(g *group, text string) error
+	name  string
+	usage string
+	rare  bool // only --help-all lists the flag
+	set   func(g *streamGroup, text string) error
 }
 
-// fieldFlag returns the flag for one field of a group.
-func fieldFlag[T any](name string, parse parser[T], field func(*group) *T, usage string) groupFlag {
+// fieldFlag returns a flag that parses its text into one field of a stream group. field selects that field.
+func fieldFlag[T any](name string, parse parser[T], field func(*streamGroup) *T, usage string) groupFlag {
 	return groupFlag{
-		name: name, usage: usage,
-		set: func(g *group, text string) (err error) {
+		name:  name,
+		usage: usage,
+		set: func(g *streamGroup, text string) (err error) {
 			*field(g), err = parse(text)
 			return err
 		},
@@ -56,30 +58,32 @@ var groupFlags = []groupFlag{
 	},
 	settingsFlag("stream", workload.StreamSchema, "max_age=7d,max_bytes=10GiB"),
 	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
-	fieldFlag("rate", messageRate, func(g *group) *float64 { return &g.Rate },
+	fieldFlag("rate", messageRate, func(g *streamGroup) *float64 { return &g.Rate },
 		"`MSG/S` over all streams, such as 5k (default 1000)"),
-	fieldFlag("get-rate", getRate, func(g *group) *float64 { return &g.GetRate },
+	fieldFlag("get-rate", getRate, func(g *streamGroup) *float64 { return &g.GetRate },
 		"`GETS/S` of random keys or messages (default 0)"),
-	fieldFlag("size", messageSize, func(g *group) *units.Size { return &g.Size },
+	fieldFlag("size", messageSize, func(g *streamGroup) *units.Size { return &g.Size },
 		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
-	fieldFlag("streams", count(1, workload.MaxCount), func(g *group) *int { return &g.Count }, "`N` streams (default 4)"),
-	fieldFlag("consumers", count(0, workload.MaxCount), func(g *group) *int { return &g.FirstConsumers().Count },
-		"`N` consumers over all streams (default 43)"),
-	fieldFlag("fanout", positiveNumber, func(g *group) *float64 { return &g.FirstConsumers().Fanout },
+	fieldFlag("streams", wholeNumber(1, workload.MaxCount), func(g *streamGroup) *int { return &g.Count },
+		"`N` streams (default 4)"),
+	fieldFlag("consumers", wholeNumber(0, workload.MaxCount),
+		func(g *streamGroup) *int { return &g.FirstConsumers().Count }, "`N` consumers over all streams (default 43)"),
+	fieldFlag("fanout", positiveNumber, func(g *streamGroup) *float64 { return &g.FirstConsumers().Fanout },
 		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
-	fieldFlag("replicas", count(1, workload.MaxReplicas), func(g *group) *int { return &g.Replicas },
+	fieldFlag("replicas", wholeNumber(1, workload.MaxReplicas), func(g *streamGroup) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
-	fieldFlag("stored", byteSize, func(g *group) *units.Size { return &g.Stored },
+	fieldFlag("stored", byteSize, func(g *streamGroup) *units.Size { return &g.Stored },
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
-	fieldFlag("keys", count(1, workload.MaxKeys), func(g *group) *int { return &g.Keys },
+	fieldFlag("keys", wholeNumber(1, workload.MaxKeys), func(g *streamGroup) *int { return &g.Keys },
 		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
 			"(default for kv: as many as fill --stored, or 10,000)").asRare(),
-	fieldFlag("erase-rate", messageRate, func(g *group) *float64 { return &g.EraseRate },
+	fieldFlag("erase-rate", messageRate, func(g *streamGroup) *float64 { return &g.EraseRate },
 		"total rate of deletes that erase a message in `MSG/S`, at most --rate").asRare(),
-	fieldFlag("atomic-batch", count(1, workload.MaxAtomicBatch), func(g *group) *int { return &g.AtomicBatch },
-		"publish in atomic batches of `N` messages").asRare(),
+	fieldFlag("atomic-batch", wholeNumber(1, workload.MaxAtomicBatch),
+		func(g *streamGroup) *int { return &g.AtomicBatch }, "publish in atomic batches of `N` messages").asRare(),
 	fieldFlag("compression", oneOf(workload.CompressionNone, workload.CompressionS2),
-		func(g *group) *string { return &g.Config.Compression }, "stream compression `MODE`: none or s2").asRare(),
+		func(g *streamGroup) *string { return &g.Config.Compression },
+		"stream compression `MODE`: none or s2").asRare(),
 }
 
 func groupFlagNames() (names []string) {
@@ -89,76 +93,94 @@ func groupFlagNames() (names []string) {
 	return names
 }
 
-// setKind changes the kind of g. The settings of the old kind do not apply to another.
-func setKind(g *group, text string) error {
-	kind, err := oneOf(workload.KindStream, workload.KindWorkQueue, workload.KindInterest, workload.KindKV)(text)
-	if err == nil && kind != g.Config.Kind() {
+// setKind parses --kind. A change of kind resets the retention, the consumer settings and the number of keys.
+func setKind(g *streamGroup, text string) error {
+	parseKind := oneOf(workload.KindStream, workload.KindWorkQueue, workload.KindInterest, workload.KindKV)
+	kind, err := parseKind(text)
+	if err != nil {
+		return err
+	}
+	if kind != g.Config.Kind() {
 		g.SetKind(kind)
 		g.Keys = 0
 	}
-	return err
+	return nil
 }
 
-// settingsFlag returns the flag that takes KEY=VALUE,... with the settings of a stream or a consumer.
+// settingsFlag returns --stream-config or --consumer-config, which take KEY=VALUE,... with the settings in
+// schema. noun is "stream" or "consumer".
 func settingsFlag(noun string, schema workload.Schema, example string) groupFlag {
 	return groupFlag{
-		name: noun + settingsSuffix, usage: fmt.Sprintf("`LIST` of settings, such as %s\n, by nats-server's names for a %s",
-			example, noun),
-		set: func(g *group, text string) error {
+		name:  noun + settingsSuffix,
+		usage: fmt.Sprintf("`LIST` of settings, such as %s\n, by nats-server's names for a %s", example, noun),
+		set: func(g *streamGroup, text string) error {
 			if !strings.Contains(text, "=") {
 				return errors.New("expected KEY=VALUE, separated by commas; --workload-from reads files")
 			}
 			settings, err := workload.ParseSettings(text)
-			return cmp.Or(err, schema.Apply(g, settings))
+			if err != nil {
+				return err
+			}
+			return schema.Apply(g, settings)
 		},
 	}
 }
 
-// settingsSuffix ends the names of the settings flags, which add up if they are repeated.
+// settingsSuffix ends the names of the flags of settingsFlag.
 const settingsSuffix = "-config"
 
 // workloadFlags change the workload of a profile: its only stream group, and its server.
 type workloadFlags struct {
-	group map[string]string // the text of each groupFlag that was given
-	from  discover.Source   // --workload-from and --creds
+	groupValues map[string]string // by name, the text of each groupFlag that was given
+	from        discover.Source   // --workload-from and --creds
 
-	natsConfig, version, cipher string
-	sync                        *workload.SyncInterval
-	semaphore                   int
-	memory                      units.Size
+	// The server's settings. A zero value means that the flag was not given.
+	natsConfig string // path of a nats.conf
+	version    string
+	cipher     string
+	sync       *workload.SyncInterval
+	semaphore  int
+	memory     units.Size
 
-	draft bool // the workload is for editing, so it may lack its rates
+	draft bool // the workload is printed for editing, so it may lack its rates
 }
 
-// addGroupFlags adds groupFlags, except for the named ones.
-func (f *workloadFlags) addGroupFlags(cmd *cobra.Command, except ...string) {
-	f.group = map[string]string{}
+// addGroupFlagsExcept adds groupFlags to cmd, except for the named ones.
+func (f *workloadFlags) addGroupFlagsExcept(cmd *cobra.Command, except ...string) {
+	f.groupValues = map[string]string{}
 	for _, flag := range groupFlags {
 		if slices.Contains(except, flag.name) {
 			continue
 		}
-		cmd.Flags().Var(&parsedValue{set: func(text string) error {
-			if earlier := f.group[flag.name]; earlier != "" && strings.HasSuffix(flag.name, settingsSuffix) {
-				text = earlier + "," + text
-			}
-			f.group[flag.name] = text
-			return flag.set(&group{}, text)
-		}}, flag.name, flag.usage)
+		record := func(text string) error { return f.recordGroupFlag(flag, text) }
+		cmd.Flags().Var(&parsedValue{set: record}, flag.name, flag.usage)
 		if flag.rare {
 			markRare(cmd, flag.name)
 		}
 	}
 }
 
-// addVersionAndSync adds the server flags that every command takes as a single value.
+// recordGroupFlag keeps the text of a flag for applyGroupFlags, because the profile that it changes has not been
+// loaded yet. It validates the text on an empty group. The values of a repeated settings flag accumulate.
+func (f *workloadFlags) recordGroupFlag(flag groupFlag, text string) error {
+	earlier := f.groupValues[flag.name]
+	if earlier != "" && strings.HasSuffix(flag.name, settingsSuffix) {
+		text = earlier + "," + text
+	}
+	f.groupValues[flag.name] = text
+	return flag.set(&streamGroup{}, text)
+}
+
+// addVersionAndSync adds --server-version and --sync. bench shares these two, but has lists of its own for the
+// cipher and the I/O semaphore.
 func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
 	addFlag(cmd, &f.version, "server-version", serverVersion, "use the defaults of nats-server `VERSION` (2.10+)")
 	addFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default, always or a duration")
 }
 
-// addTo adds all flags.
+// addTo adds all workload and server flags to cmd.
 func (f *workloadFlags) addTo(cmd *cobra.Command) {
-	f.addGroupFlags(cmd)
+	f.addGroupFlagsExcept(cmd)
 	f.addVersionAndSync(cmd)
 	addRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
 		"read the workload from a running cluster\n or its files. `SOURCE` is nats://HOST, a nats CLI context, "+
@@ -174,85 +196,112 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	markRare(cmd, "creds", "memory-limit")
 }
 
-// applied is what applying the workload flags has found, besides the workload.
-type applied struct {
-	storeDir string   // of --nats-config
+// workloadExtras is what workloadFlags.apply finds besides the workload.
+type workloadExtras struct {
+	storeDir string   // store_dir of --nats-config
 	notes    []string // for the result file
 	// unknownRates has the indexes of the stream groups that still lack a rate. Only a draft can have any.
 	unknownRates []int
 }
 
-// apply changes w. The flags take precedence over nats.conf, and that over --workload-from. ofCluster is set if w
-// is for a running cluster, which has its own server settings.
-func (f *workloadFlags) apply(cmd *cobra.Command, w *workload.Workload, ofCluster bool) (result applied, err error) {
-	if f.from.Creds != "" && !ofCluster && !f.from.IsURL() {
-		return result, usagef("--creds requires --workload-from nats://HOST")
+// apply changes the workload w of a profile, and validates the result. From the lowest precedence to the
+// highest, the sources are: the profile, --workload-from, --nats-config, and the other flags. forCluster is set
+// if w will run on an existing cluster, which has its own server settings.
+func (f *workloadFlags) apply(
+	cmd *cobra.Command, w *workload.Workload, forCluster bool,
+) (extras workloadExtras, err error) {
+	credsAreUsed := forCluster || f.from.IsURL()
+	if f.from.Creds != "" && !credsAreUsed {
+		return extras, usagef("--creds requires --workload-from nats://HOST")
 	}
+
+	// The streams.
+	discovers := f.from.Locations != nil
 	var found discover.Found
-	if f.from.Locations != nil {
-		if found, err = f.discover(cmd); err != nil {
-			return result, err
+	if discovers {
+		found, err = f.discover(cmd)
+		if err != nil {
+			return extras, err
 		}
-		w.Streams, result.notes = found.Streams, []string{"workload discovered from " + strings.Join(found.Notes, "; ")}
+		w.Streams = found.Streams
+		extras.notes = []string{"workload discovered from " + strings.Join(found.Notes, "; ")}
 	}
-	if err := f.applyGroup(cmd, w); err != nil {
-		return result, err
+	if err := f.applyGroupFlags(cmd, w); err != nil {
+		return extras, err
+	}
+	if err := f.resolveUnknownRates(found, &extras); err != nil {
+		return extras, err
+	}
+
+	// The server.
+	conf, err := f.readConfig(cmd, &extras)
+	if err != nil {
+		return extras, err
+	}
+	foundServer := found.Server
+	if forCluster {
+		foundServer = discover.Server{}
+	}
+	if err := f.applyServer(&w.Server, foundServer, conf); err != nil {
+		return extras, err
+	}
+
+	w.Normalize()
+	if discovers {
+		if err := f.checkComplete(*w, foundServer, forCluster); err != nil {
+			return extras, err
+		}
+	}
+	return extras, f.checkConsistent(w)
+}
+
+// resolveUnknownRates handles the streams whose rate --workload-from could not determine. It returns an error
+// unless --rate replaces their rate, or the workload is a draft in which the user will fill it in.
+func (f *workloadFlags) resolveUnknownRates(found discover.Found, extras *workloadExtras) error {
+	if found.UnknownStreams == 0 {
+		return nil
 	}
 	switch {
-	case found.UnknownStreams == 0:
-	case f.group["rate"] != "":
-		result.notes = append(result.notes, "the unknown rate was set with --rate")
+	case f.groupValues["rate"] != "":
+		extras.notes = append(extras.notes, "the unknown rate was set with --rate")
 	case f.draft:
-		result.unknownRates = found.UnknownRates
+		extras.unknownRates = found.UnknownRates
 	default:
-		return result, unknownRateError(found)
+		return unknownRateError(found)
 	}
-	conf, err := f.readConfig(cmd)
-	if err != nil {
-		return result, err
-	}
-	if conf != nil {
-		result.storeDir, result.notes = conf.StoreDir, append(result.notes, conf.Notes...)
-		if f.cipher == "" { // --cipher makes the assumptions moot
-			result.notes = append(result.notes, conf.Assumed...)
-		}
-	}
-	if ofCluster {
-		found = discover.Found{}
-	}
-	if err := f.applyServer(&w.Server, found.Server, conf); err != nil {
-		return result, err
-	}
-	w.Normalize()
-	if f.from.Locations != nil {
-		if err := f.checkComplete(*w, found.Server, ofCluster); err != nil {
-			return result, err
-		}
-	}
-	// Each flag is valid, so they contradict each other.
-	if invalid := w.Validate(); len(invalid) > 0 && (w.Rate() > 0 || !f.draft) {
-		return result, usagef("%s", invalid[0].Reason)
-	}
-	return result, nil
+	return nil
 }
 
-// unknownRateError returns the usage error for streams whose rate was not discovered. As 0 it would understate the load.
+// checkConsistent returns a usage error if w is invalid. Each flag has been validated on its own, so that means
+// that settings contradict each other.
+func (f *workloadFlags) checkConsistent(w *workload.Workload) error {
+	problems := w.Validate()
+	mustBeValid := w.Rate() > 0 || !f.draft // a draft without a rate is not yet a valid workload
+	if len(problems) > 0 && mustBeValid {
+		return usagef("%s", problems[0].Reason)
+	}
+	return nil
+}
+
+// unknownRateError returns the usage error for streams whose rate was not discovered. Assuming a rate of 0 for
+// them would understate the load.
 func unknownRateError(found discover.Found) error {
-	supply := "add --rate (msg/s)"
+	advice := "add --rate (msg/s)"
 	if len(found.Streams) > 1 {
-		supply = "fill in the profile that storebench profiles show raft --workload-from SOURCE writes"
+		advice = "fill in the profile that storebench profiles show raft --workload-from SOURCE writes"
 	}
 	return usagef("the rate of %s is unknown: %s, or measure it under load, with --workload-from for a running "+
-		"server or for each of two dumps saved a minute apart", units.Plural(found.UnknownStreams, "stream"), supply)
+		"server or for each of two dumps saved a minute apart", units.Plural(found.UnknownStreams, "stream"), advice)
 }
 
-// applyGroup applies groupFlags.
-func (f *workloadFlags) applyGroup(cmd *cobra.Command, w *workload.Workload) error {
-	g := &w.Streams[0]
+// applyGroupFlags applies the groupFlags that were given to the only stream group of w.
+func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload) error {
 	const advice = "and the workload has several: edit the profile, which storebench profiles show writes"
 	if len(w.Streams) > 1 {
 		return failIfGiven(cmd, "describes a single group of streams, "+advice, groupFlagNames()...)
-	} else if len(g.Consumers) > 1 {
+	}
+	g := &w.Streams[0]
+	if len(g.Consumers) > 1 {
 		err := failIfGiven(cmd, "describes a single group of consumers, "+advice,
 			"kind", "consumers", "fanout", "consumer-config")
 		if err != nil {
@@ -260,14 +309,17 @@ func (f *workloadFlags) applyGroup(cmd *cobra.Command, w *workload.Workload) err
 		}
 	}
 	for _, flag := range groupFlags {
-		if text := f.group[flag.name]; text != "" {
+		if text := f.groupValues[flag.name]; text != "" {
 			if err := flag.set(g, text); err != nil {
 				return usagef("--%s: %w", flag.name, err)
 			}
 		}
 	}
-	kindGiven := f.group["kind"] != "" || strings.Contains(f.group["stream-config"], "max_msgs_per_subject")
-	if f.group["keys"] != "" && !kindGiven && g.Config.Kind() == workload.KindStream {
+	// --keys alone makes a plain stream keep one value per key, like a KV bucket.
+	keysGiven := f.groupValues["keys"] != ""
+	historyGiven := f.groupValues["kind"] != "" ||
+		strings.Contains(f.groupValues["stream-config"], "max_msgs_per_subject")
+	if keysGiven && !historyGiven && g.Config.Kind() == workload.KindStream {
 		g.Config.MaxMsgsPerSubject = 1
 	}
 	if g.ConsumerCount() == 0 {
@@ -276,38 +328,61 @@ func (f *workloadFlags) applyGroup(cmd *cobra.Command, w *workload.Workload) err
 	return nil
 }
 
-// applyServer applies what was discovered of a server, then nats.conf, which may be nil, and then the flags.
+// applyServer changes the server settings s: first by what --workload-from found, then by nats.conf, which may
+// be nil, and then by the flags.
 func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, conf *config.Config) error {
-	if f.version != "" { // the default semaphore of a version replaces that of the profile
-		s.Version, s.Semaphore = f.version, 0
+	// The version comes first, because it determines what nats.conf may contain.
+	if f.version != "" {
+		s.Version = f.version
+		s.Semaphore = 0 // selects the default of that version, in place of the profile's size
 	} else if found.Version != "" {
-		s.Version, s.Semaphore = found.Version, found.IOSemaphore
+		s.Version = found.Version
+		s.Semaphore = found.IOSemaphore
 	}
-	s.SyncInterval = *cmp.Or(found.Sync, &s.SyncInterval)
+	if found.Sync != nil {
+		s.SyncInterval = *found.Sync
+	}
 	if conf != nil {
-		if conf.MaxConcurrentIO > 0 && f.semaphore == 0 && s.Version != "" && !natsfs.HasMaxConcurrentIO(s.Version) {
-			return usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that "+
-				"uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", f.natsConfig, s.Version)
-		}
-		s.Cipher, s.Semaphore = string(conf.Cipher), cmp.Or(conf.MaxConcurrentIO, s.Semaphore)
-		s.MaxFileStore = cmp.Or(units.Size(conf.MaxFileStore), s.MaxFileStore)
-		if s.SyncInterval = workload.SyncInterval(conf.SyncInterval); conf.SyncAlways {
-			s.SyncInterval = workload.SyncAlways
+		if err := f.applyConfig(s, conf); err != nil {
+			return err
 		}
 	}
-	s.SyncInterval = *cmp.Or(f.sync, &s.SyncInterval)
-	s.Cipher, s.Semaphore = cmp.Or(f.cipher, s.Cipher), cmp.Or(f.semaphore, s.Semaphore)
+	if f.sync != nil {
+		s.SyncInterval = *f.sync
+	}
+	s.Cipher = cmp.Or(f.cipher, s.Cipher)
+	s.Semaphore = cmp.Or(f.semaphore, s.Semaphore)
 	s.Memory = cmp.Or(f.memory, s.Memory)
 	return nil
 }
 
-var readConfigTask = worker.Define("read-config",
-	func(ctx context.Context, name string, out worker.Out[config.Config]) error {
-		worker.ExitOnCancel(ctx)
-		conf, err := config.Read(name)
-		out.Send(conf) // its notes are printed even after an error
-		return asUsage(err)
-	})
+// applyConfig changes the server settings s by those of a nats.conf. The cipher and the sync interval are
+// replaced even if the file omits them, because the server then uses its defaults.
+func (f *workloadFlags) applyConfig(s *workload.Server, conf *config.Config) error {
+	setsSemaphore := conf.MaxConcurrentIO > 0 && f.semaphore == 0
+	if setsSemaphore && s.Version != "" && !natsfs.HasMaxConcurrentIO(s.Version) {
+		return usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that "+
+			"uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", f.natsConfig, s.Version)
+	}
+	s.Cipher = string(conf.Cipher)
+	s.Semaphore = cmp.Or(conf.MaxConcurrentIO, s.Semaphore)
+	s.MaxFileStore = cmp.Or(units.Size(conf.MaxFileStore), s.MaxFileStore)
+	s.SyncInterval = workload.SyncInterval(conf.SyncInterval)
+	if conf.SyncAlways {
+		s.SyncInterval = workload.SyncAlways
+	}
+	return nil
+}
+
+var readConfigTask = worker.Define("read-config", sendServerConfig)
+
+// sendServerConfig is the worker side of readServerConfig.
+func sendServerConfig(ctx context.Context, name string, out worker.Out[config.Config]) error {
+	worker.ExitOnCancel(ctx)
+	conf, err := config.Read(name)
+	out.Send(conf) // its notes are printed even after an error
+	return asUsage(err)
+}
 
 // readServerConfig parses a nats-server configuration file. A worker reads the file, unless it is a
 // descriptor inherited from the shell, such as /dev/stdin.
@@ -320,8 +395,9 @@ func readServerConfig(ctx context.Context, name string) (config.Config, error) {
 	return conf, worker.CommandError(ctx, err)
 }
 
-// readConfig parses the --nats-config file in a worker, and prints its warnings. It returns nil without that flag.
-func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
+// readConfig parses the file of --nats-config, prints its warnings, and adds its store directory and notes to
+// extras. It returns nil if that flag was not given.
+func (f *workloadFlags) readConfig(cmd *cobra.Command, extras *workloadExtras) (*config.Config, error) {
 	if f.natsConfig == "" {
 		return nil, nil
 	}
@@ -329,7 +405,15 @@ func (f *workloadFlags) readConfig(cmd *cobra.Command) (*config.Config, error) {
 	for _, note := range conf.Notes {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", escape.Terminal(note))
 	}
-	return &conf, err
+	if err != nil {
+		return nil, err
+	}
+	extras.storeDir = conf.StoreDir
+	extras.notes = append(extras.notes, conf.Notes...)
+	if f.cipher == "" { // the assumptions are about the cipher, so --cipher makes them irrelevant
+		extras.notes = append(extras.notes, conf.Assumed...)
+	}
+	return &conf, nil
 }
 
 // discover reads the workload of --workload-from, and prints what it found.
@@ -355,21 +439,23 @@ func (f *workloadFlags) discover(cmd *cobra.Command) (discover.Found, error) {
 	return found, nil
 }
 
-// checkComplete returns a usage error that lists the flags that were neither discovered nor given.
-func (f *workloadFlags) checkComplete(w workload.Workload, found discover.Server, ofCluster bool) error {
+// checkComplete returns a usage error that lists the settings that --workload-from did not find, and that no
+// flag supplies. Discovery never finds the cipher.
+func (f *workloadFlags) checkComplete(w workload.Workload, found discover.Server, forCluster bool) error {
+	hasServerSettings := forCluster || f.natsConfig != ""
+	hasRate := w.Rate() > 0 || f.draft
+	hasSync := hasServerSettings || f.sync != nil || found.Sync != nil
+	hasCipher := hasServerSettings || f.cipher != ""
+
 	var missing []string
-	hasSettings := ofCluster || f.natsConfig != ""
-	for _, part := range []struct {
-		known bool
-		flag  string
-	}{
-		{w.Rate() > 0 || f.draft, "--rate (msg/s), or the rates to a profile from storebench profiles show"},
-		{hasSettings || cmp.Or(f.sync, found.Sync) != nil, "--sync default or always (sync_interval)"},
-		{hasSettings || f.cipher != "", "--cipher none, chacha or aes (encryption at rest)"},
-	} {
-		if !part.known {
-			missing = append(missing, part.flag)
-		}
+	if !hasRate {
+		missing = append(missing, "--rate (msg/s), or the rates to a profile from storebench profiles show")
+	}
+	if !hasSync {
+		missing = append(missing, "--sync default or always (sync_interval)")
+	}
+	if !hasCipher {
+		missing = append(missing, "--cipher none, chacha or aes (encryption at rest)")
 	}
 	if missing == nil {
 		return nil

@@ -205,7 +205,7 @@ func TestWorkloadFromKV(t *testing.T) {
 	}
 
 	// Settings are merged by key, and those of a kind apply only to that kind.
-	for flag, want := range map[string]group{
+	for flag, want := range map[string]streamGroup{
 		"--stream-config=max_msgs=5": {
 			Keys: 3, Config: workload.StreamConfig{MaxMsgsPerSubject: 5, MaxMsgs: 5}, Consumers: g.Consumers,
 		},
