@@ -20,9 +20,14 @@ import (
 	"storebench/results/render"
 )
 
+// collectFlags are the flags of k8s collect.
+type collectFlags struct {
+	dir string // for the result files
+	out outputs
+}
+
 func newCollect() *cobra.Command {
-	var dir string
-	var out outputs
+	f := &collectFlags{}
 	cmd := &cobra.Command{
 		Use:   "collect [LOG...]",
 		Short: "Extract result files from container logs",
@@ -38,27 +43,29 @@ logs contain no run, 3 a volume fails, 4 a run is inconclusive or missing.`,
 		Example: `  mkdir -p runs
   kubectl logs --tail=-1 --prefix --ignore-errors -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   storebench k8s collect --dir runs gp3.log premium.log`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-				return usagef("--dir %s: no such directory", dir)
-			}
-			if err := out.prepare(cmd.Context()); err != nil {
-				return err
-			}
-			found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
-			if err != nil {
-				return err
-			}
-			if len(found) == 0 {
-				return usagef("the input contains no run: storebench check -o log writes one, " +
-					"and kubectl logs needs --tail=-1 with a selector")
-			}
-			return saveAndRank(cmd, &out, dir, found)
-		},
+		RunE: f.run,
 	}
-	cmd.Flags().StringVar(&dir, "dir", ".", "save the result files in this existing `DIR`")
-	out.addTo(cmd, render.ComparisonFormats)
+	cmd.Flags().StringVar(&f.dir, "dir", ".", "save the result files in this existing `DIR`")
+	f.out.addTo(cmd, render.ComparisonFormats)
 	return cmd
+}
+
+func (f *collectFlags) run(cmd *cobra.Command, args []string) error {
+	if info, err := os.Stat(f.dir); err != nil || !info.IsDir() {
+		return usagef("--dir %s: no such directory", f.dir)
+	}
+	if err := f.out.prepare(cmd.Context()); err != nil {
+		return err
+	}
+	found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		return usagef("the input contains no run: storebench check -o log writes one, " +
+			"and kubectl logs needs --tail=-1 with a selector")
+	}
+	return f.saveAndRank(cmd, found)
 }
 
 // collectFrom extracts the runs embedded in the log files, or in stdin if there are no paths.
@@ -66,7 +73,7 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 	if len(paths) == 0 {
 		return results.FromLog("stdin", stdin)
 	}
-	var all []results.LogResult
+	var collected []results.LogResult
 	for _, path := range paths {
 		f, err := input.Open(ctx, path, "log")
 		if err != nil {
@@ -77,49 +84,57 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, found...)
+		collected = append(collected, found...)
 	}
-	return all, nil
+	return collected, nil
 }
 
-// saveAndRank saves the intact runs in dir and prints their ranking. A corrupt or missing run is listed
-// as a candidate without a result.
-func saveAndRank(cmd *cobra.Command, out *outputs, dir string, found []results.LogResult) error {
-	var sources []compare.Source
-	var damaged []compare.Group
-	var errs []error
-	for i, c := range found {
-		if c.Err != nil {
-			damaged = append(damaged, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(c.Err)})
-			errs = append(errs, c.Err)
-			continue
-		}
-		path, err := saveInDir(cmd.Context(), dir, c.Run)
-		if err != nil {
-			path, errs = "", append(errs, err)
-		}
-		sources = append(sources, compare.NewSource(c.Run, path))
-	}
-	groups, how := compare.ByVolume(sources, compare.VolumeLabels)
-	groups = slices.Concat(groups, damaged, missingJobs(sources))
+// saveAndRank saves the intact runs and prints their ranking. A corrupt or missing run is listed as a
+// candidate without a result.
+func (f *collectFlags) saveAndRank(cmd *cobra.Command, found []results.LogResult) error {
+	intact, corrupt, errs := f.saveRuns(cmd.Context(), found)
+	groups, grouping := compare.ByVolume(intact, compare.VolumeLabels)
+	groups = slices.Concat(groups, corrupt, missingJobs(intact))
 	if len(groups) == 0 {
 		return errors.Join(errs...)
 	}
-	c, err := compare.New(groups, compare.Options{Tool: toolInfo()})
+	comparison, err := compare.New(groups, compare.Options{Tool: toolInfo()})
 	if err != nil {
 		return err
 	}
-	c.RequireAll()
-	c.Warnings = render.GroupingWarnings(how)
-	if slices.ContainsFunc(sources, func(s compare.Source) bool { return s.File != "" }) {
-		list := escape.ShellJoin("storebench", "compare", "-v", dir)
-		c.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: list}}
+	comparison.RequireAll()
+	comparison.Warnings = render.GroupingWarnings(grouping)
+	wasSaved := func(s compare.Source) bool { return s.File != "" }
+	if slices.ContainsFunc(intact, wasSaved) {
+		command := escape.ShellJoin("storebench", "compare", "-v", f.dir)
+		comparison.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: command}}
 	}
-	errs = append(errs, out.write(cmd.Context(), cmd.OutOrStdout(), render.Comparison{Comparison: c}))
-	if err := errors.Join(errs...); err != nil {
+	writeErr := f.out.write(cmd.Context(), cmd.OutOrStdout(), render.Comparison{Comparison: comparison})
+	if err := errors.Join(append(errs, writeErr)...); err != nil {
 		return err
 	}
-	return statusExitError(*c.Status, false)
+	return statusExitError(*comparison.Status, false)
+}
+
+// saveRuns saves the intact runs in f.dir, and returns them and a candidate for each corrupt one. errs has an
+// error for each run that is corrupt or could not be saved. An unsaved run is still returned, without a path.
+func (f *collectFlags) saveRuns(
+	ctx context.Context, found []results.LogResult,
+) (intact []compare.Source, corrupt []compare.Group, errs []error) {
+	for i, result := range found {
+		if result.Err != nil {
+			corrupt = append(corrupt, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(result.Err)})
+			errs = append(errs, result.Err)
+			continue
+		}
+		path, err := saveInDir(ctx, f.dir, result.Run)
+		if err != nil {
+			path = ""
+			errs = append(errs, err)
+		}
+		intact = append(intact, compare.NewSource(result.Run, path))
+	}
+	return intact, corrupt, errs
 }
 
 // missingJobs returns a candidate without a result for each job that has no run among sources.
@@ -132,13 +147,15 @@ func missingJobs(sources []compare.Source) (groups []compare.Group) {
 		groups = append(groups, compare.Group{
 			Name:   title,
 			Reason: "the logs contain no run of this job",
-			Fix:    "wait for it to finish, or see why it did not: `kubectl describe jobs,pods -l app.kubernetes.io/name=storebench`",
+			Fix: "wait for it to finish, or see why it did not: " +
+				"`kubectl describe jobs,pods -l app.kubernetes.io/name=storebench`",
 		})
 	}
 	return groups
 }
 
-// safeName matches the run IDs and labels that may become part of a file name. They are untrusted.
+// safeName matches the run IDs and labels that may become part of a file name. Both come from a pod's log,
+// which is untrusted.
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
 // saveInDir saves a run as dir/[STORAGE_CLASS-]ID.json.zst and returns that path.

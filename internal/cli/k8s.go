@@ -28,8 +28,15 @@ func newK8s() *cobra.Command {
 // manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
 const manifestTTL = 24 * time.Hour
 
+// volumeWaitMargin is the time beyond its check that the default --deadline gives a job, to wait for its
+// volume.
+const volumeWaitMargin = 5 * time.Minute
+
+// manifestsFlags are the flags of k8s manifests.
+type manifestsFlags struct{ jobFlags }
+
 func newManifests() *cobra.Command {
-	var f jobFlags
+	f := &manifestsFlags{}
 	cmd := &cobra.Command{
 		Use:   "manifests --storage-class CLASS[,CLASS...] --image IMAGE [-- FLAG...]",
 		Short: "Print a job per storage class",
@@ -45,51 +52,57 @@ Guide: docs/ci.md`,
   mkdir -p runs
   kubectl logs --tail=-1 --prefix --ignore-errors -l app.kubernetes.io/name=storebench | storebench k8s collect --dir runs
   kubectl delete job -l app.kubernetes.io/name=storebench`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usagef("unexpected argument %q: flags of storebench check go after --", args[0])
-			}
-			f.Args, f.TTL = args, manifestTTL
-			if slices.Contains(f.Classes, allClasses) {
-				return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), " +
-					"or use storebench k8s check")
-			}
-			if err := f.load(cmd); err != nil {
-				return err
-			}
-			if err := f.parseCheckArgs(cmd, "fail-on", "precondition"); err != nil {
-				return err
-			}
-			if !cmd.Flags().Changed("deadline") {
-				f.Deadline = max(f.Deadline, f.checkTime+5*time.Minute)
-			}
-			jobs, err := f.jobs()
-			if err != nil {
-				return err
-			}
-			manifest.RecordJobs(jobs)
-			return manifest.Write(cmd.OutOrStdout(), jobs...)
-		},
+		RunE: f.run,
 	}
-	suggestDash(cmd)
-	flags := cmd.Flags()
+	cmd.SetFlagErrorFunc(jobFlagError)
 	f.addTo(cmd)
-	flags.DurationVar(&f.Deadline, "deadline", 15*time.Minute,
+	cmd.Flags().DurationVar(&f.Deadline, "deadline", 15*time.Minute,
 		"maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
 	return cmd
 }
 
-// suggestDash makes cmd point to "--" when it gets a flag of check, which its pods run.
-func suggestDash(cmd *cobra.Command) {
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-			name := unknown.GetSpecifiedName()
-			if slices.Contains(podFlags, name) {
-				return usagef("--%s is a flag of storebench check: put it at the end, after --", name)
-			}
+func (f *manifestsFlags) run(cmd *cobra.Command, args []string) error {
+	if hasArgsBeforeDash(cmd, args) {
+		return usagef("unexpected argument %q: flags of storebench check go after --", args[0])
+	}
+	f.Args = args
+	f.TTL = manifestTTL
+	if slices.Contains(f.Classes, allClasses) {
+		return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), " +
+			"or use storebench k8s check")
+	}
+	if err := f.load(cmd); err != nil {
+		return err
+	}
+	if err := f.parseCheckArgs(cmd, "fail-on", "precondition"); err != nil {
+		return err
+	}
+	if !cmd.Flags().Changed("deadline") {
+		f.Deadline = max(f.Deadline, f.checkTime+volumeWaitMargin)
+	}
+	jobs, err := f.jobs()
+	if err != nil {
+		return err
+	}
+	manifest.RecordJobs(jobs)
+	return manifest.Write(cmd.OutOrStdout(), jobs...)
+}
+
+// hasArgsBeforeDash reports whether there is an argument that does not follow "--".
+func hasArgsBeforeDash(cmd *cobra.Command, args []string) bool {
+	return len(args) > 0 && cmd.ArgsLenAtDash() != 0
+}
+
+// jobFlagError is flagError for the commands that build jobs. For a flag of the check that the pods run, the
+// error tells the user to put it after "--".
+func jobFlagError(cmd *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name := unknown.GetSpecifiedName()
+		if slices.Contains(podFlags, name) {
+			return usagef("--%s is a flag of storebench check: put it at the end, after --", name)
 		}
-		return flagError(cmd, err)
-	})
+	}
+	return flagError(cmd, err)
 }
 
 // allClasses is the value of --storage-class that selects every class of the cluster.
@@ -98,11 +111,11 @@ const allClasses = "all"
 // jobFlags are the flags that k8s check and k8s manifests share.
 type jobFlags struct {
 	manifest.Options
-	overrides string
+	overrides string // a path, or an inline object
 
 	// parseCheckArgs sets these.
 	check     *engine.Prepared // the check that each pod runs
-	checkTime time.Duration    // the longest that it may take, including startup
+	checkTime time.Duration    // max duration of that check, including the startup of its container
 }
 
 // imageEnv is the environment variable with the default of --image.
@@ -126,10 +139,12 @@ func (f *jobFlags) addTo(cmd *cobra.Command) {
 
 // load validates the flags and reads the overrides.
 func (f *jobFlags) load(cmd *cobra.Command) (err error) {
+	emptyNodes := cmd.Flags().Changed("node") && len(f.Nodes) == 0
+	emptyZones := cmd.Flags().Changed("zone") && len(f.Zones) == 0
 	switch {
 	case f.Image == "":
 		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
-	case cmd.Flags().Changed("node") && len(f.Nodes) == 0, cmd.Flags().Changed("zone") && len(f.Zones) == 0:
+	case emptyNodes || emptyZones:
 		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
 		return nil
@@ -168,41 +183,40 @@ var podFlags = append(groupFlagNames(),
 // check's maximum duration.
 const jobStartupMargin = 30 * time.Second
 
-// parseCheckArgs validates the flags after "--" as check does in the pod, and sets the profile, and the check
-// with its time and memory. It accepts podFlags and the named ones.
-func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) (err error) {
+// parseCheckArgs validates the flags after "--" by preparing the check that each pod will run. It sets
+// f.check, f.checkTime, f.Memory and f.ProfileText. It accepts podFlags and the flags in alsoAccepted.
+func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) error {
 	var flags checkFlags
 	cmd := flags.command()
 	cmd.SetContext(parent.Context())
 	if err := cmd.ParseFlags(f.Args); err != nil {
 		return usagef("after --: %w", flagError(cmd, err))
 	}
-	if cmd.Flags().NArg() > 0 { // it may be a URL with a password, so it is not quoted
+	if cmd.Flags().NArg() > 0 {
+		// The message omits the argument, which may be a URL with a password.
 		return usagef("after --: unexpected argument; the pod checks its own volume")
 	}
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if name := flag.Name; err == nil && !slices.Contains(alsoAccepted, name) {
-			err = checkPodFlag(parent, name)
+	for _, name := range givenFlags(cmd) {
+		if !slices.Contains(podFlags, name) && !slices.Contains(alsoAccepted, name) {
+			return unsupportedFlagError(parent, name)
 		}
-	})
-	if err != nil {
-		return err
 	}
 	for key := range flags.labels {
-		setsNode := key == "node" && f.Nodes != nil
-		setsZone := key == "zone" && f.Zones != nil
-		if key == "storage-class" || key == manifest.JobsLabel || setsNode || setsZone {
+		if f.setsLabel(key) {
 			return usagef("after --: the label %q is set by storebench", key)
 		}
 	}
-	flags.loadedProfile, err = f.readProfile(cmd.Context())
+
+	profile, err := f.readProfile(cmd.Context())
 	if err != nil {
 		return fmt.Errorf("--profile: %w", err)
 	}
+	flags.loadedProfile = profile
 	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, false)
-	if err == nil {
-		f.check, err = engine.Prepare(req)
+	if err != nil {
+		return asUsage(err)
 	}
+	f.check, err = engine.Prepare(req)
 	if err != nil {
 		return asUsage(err)
 	}
@@ -215,8 +229,22 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	return nil
 }
 
-// readProfile loads the profile, and sets the text for the pods unless the image has it built in.
-// A file is encoded again, because its comments may hold anything, and others can read a job.
+// setsLabel reports whether the jobs give their runs a label with this key.
+func (f *jobFlags) setsLabel(key string) bool {
+	switch key {
+	case "storage-class", manifest.JobsLabel:
+		return true
+	case "node":
+		return f.Nodes != nil
+	case "zone":
+		return f.Zones != nil
+	}
+	return false
+}
+
+// readProfile loads the profile. For a profile file, it also sets f.ProfileText, which the jobs pass to their
+// pods. That text is encoded anew to drop the file's comments: they may hold secrets, and other users of the
+// cluster can read a job.
 func (f *jobFlags) readProfile(ctx context.Context) (*profiles.Profile, error) {
 	p, err := loadProfile(ctx, f.Profile)
 	if err != nil || slices.Contains(profiles.Names(), f.Profile) {
@@ -226,13 +254,12 @@ func (f *jobFlags) readProfile(ctx context.Context) (*profiles.Profile, error) {
 	return p, err
 }
 
-// checkPodFlag returns a usage error unless a pod can use a flag of check.
-func checkPodFlag(parent *cobra.Command, name string) error {
-	ofParent := slices.Contains([]string{"profile", "output", "json", "fail-on"}, name)
+// unsupportedFlagError returns the usage error for a flag of check that a pod cannot use, with an alternative
+// if there is one. parent is the command that builds the jobs.
+func unsupportedFlagError(parent *cobra.Command, name string) error {
+	hasSameMeaningInParent := slices.Contains([]string{"profile", "output", "json", "fail-on"}, name)
 	switch {
-	case slices.Contains(podFlags, name):
-		return nil
-	case ofParent && parent.Flags().Lookup(name) != nil:
+	case hasSameMeaningInParent && parent.Flags().Lookup(name) != nil:
 		return usagef("--%s is not supported after --: put it before", name)
 	case name == "workload-from":
 		return usagef("--workload-from is not supported after --: " +
@@ -244,10 +271,10 @@ func checkPodFlag(parent *cobra.Command, name string) error {
 // jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
 func (f *jobFlags) jobs() ([]manifest.Job, error) {
 	jobs, err := manifest.Jobs(f.Options)
-	if err == nil {
-		err = k8s.CheckFit(jobs[0], f.check) // all have the same resources
-	}
 	if err != nil {
+		return nil, asUsage(err)
+	}
+	if err := k8s.CheckFit(jobs[0], f.check); err != nil { // all jobs have the same resources
 		return nil, asUsage(err)
 	}
 	return jobs, nil

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -20,18 +21,18 @@ import (
 	"storebench/internal/page"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
-	"storebench/results/compare"
 	"storebench/results/render"
 )
 
 // k8sCheckFlags are the flags of k8s check.
 type k8sCheckFlags struct {
 	jobFlags
-	context, kubeconfig string
-	wait                time.Duration
-	parallel            int
-	dir                 string
-	out                 outputs
+	context    string // of the kubeconfig
+	kubeconfig string
+	wait       time.Duration
+	parallel   int
+	dir        string // for the result files
+	out        outputs
 }
 
 func newK8sCheck() *cobra.Command {
@@ -64,18 +65,16 @@ Guide: docs/ci.md`,
   storebench k8s check --storage-class gp3 --overrides '{spec: {tolerations: [{operator: Exists}]}}'
   storebench k8s check --storage-class gp3 --profile mine.yaml
   storebench k8s check --storage-class gp3 -- --rate 5000 --size 2KiB --streams 20 --consumers 100`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usagef("unexpected argument %q: select storage classes with --storage-class, "+
-					"and put flags of storebench check after --", args[0])
-			}
-			f.Args = args
-			return f.run(cmd)
-		},
+		RunE: f.run,
 	}
-	suggestDash(cmd)
-	flags := cmd.Flags()
+	cmd.SetFlagErrorFunc(jobFlagError)
 	f.addTo(cmd)
+	return cmd
+}
+
+func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
+	f.jobFlags.addTo(cmd)
+	flags := cmd.Flags()
 	flags.Lookup("storage-class").Usage += ", or all"
 	flags.StringVar(&f.context, "context", "", "`NAME` of the kubeconfig context (default: the current one)")
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
@@ -87,32 +86,59 @@ Guide: docs/ci.md`,
 	f.out.addTo(cmd, render.ComparisonFormats)
 	f.out.addFailOn(cmd)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
-	return cmd
 }
 
 // abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not delete.
 const abandonedJobTTL = time.Hour
 
-func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
-	ctx := cmd.Context()
-	if err := f.prepare(cmd); err != nil {
+func (f *k8sCheckFlags) run(cmd *cobra.Command, args []string) error {
+	if hasArgsBeforeDash(cmd, args) {
+		return usagef("unexpected argument %q: select storage classes with --storage-class, "+
+			"and put flags of storebench check after --", args[0])
+	}
+	f.Args = args
+	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
+	if len(f.Classes) == 0 {
+		return f.listClasses(cmd)
+	}
+	return f.checkClasses(cmd)
+}
+
+// listClasses prints the storage classes of the cluster. It returns a usage error if the other flags show
+// that a check was intended: an unset variable in a pipeline must not turn a gate into a listing that exits
+// 0.
+func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
+	checkOnlyFlags := []string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}
+	hasCheckFlags := slices.ContainsFunc(checkOnlyFlags, cmd.Flags().Changed) || len(f.Args) > 0
+	if hasCheckFlags || f.out.writesFormat("junit") {
+		return usagef("--storage-class is missing or empty: pass at least one class, or all")
+	}
+	ctx := cmd.Context()
 	client := f.kubectl()
 	classes, err := client.Classes(ctx)
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		return codeError(exitInterrupted)
-	case errors.Is(err, k8s.ErrForbidden) && len(f.Classes) > 0 && f.Classes[0] != allClasses:
-		// The edit role cannot list classes. A claim's events then show whether its class exists.
-	case err != nil:
+	}
+	if err != nil {
 		return err
-	case len(f.Classes) == 0:
-		return f.out.write(ctx, cmd.OutOrStdout(), pageReport{classList{classes, client.Flags}})
-	default:
-		if f.Classes, err = selectClasses(f.Classes, classes); err != nil {
-			return err
-		}
+	}
+	return f.out.write(ctx, cmd.OutOrStdout(), pageReport{classList{classes, client.Flags}})
+}
+
+// checkClasses runs the jobs for the requested storage classes, and reports their ranking.
+func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
+	ctx := cmd.Context()
+	if err := f.prepareJobOptions(cmd); err != nil {
+		return err
+	}
+	// A closed pipe must not kill the process, which would leave its jobs in the cluster.
+	signal.Ignore(syscall.SIGPIPE)
+	client := f.kubectl()
+	available, err := f.resolveClasses(ctx, client)
+	if err != nil {
+		return err
 	}
 	f.User, f.Group = client.AssignedIDs(ctx, f.Namespace)
 	jobs, err := f.jobs()
@@ -126,26 +152,24 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command) error {
 		fmt.Fprintf(os.Stderr, "storebench: run %s has jobs in this namespace. If it was abandoned, delete them: %s\n",
 			escape.Terminal(run), escape.Terminal(client.DeleteCommand(run)))
 	}
-	return f.runAndReport(cmd, &k8s.Check{
-		Cluster: client, Jobs: jobs, Classes: classes, Tool: toolInfo(), Parallel: f.parallel,
-		StartTimeout: f.wait, Dir: f.dir, Save: saveInDir, ErrorText: errorText,
-	})
+	check := &k8s.Check{
+		Cluster:      client,
+		Jobs:         jobs,
+		Classes:      available,
+		Tool:         toolInfo(),
+		Parallel:     f.parallel,
+		StartTimeout: f.wait,
+		Dir:          f.dir,
+		Save:         saveInDir,
+		ErrorText:    errorText,
+	}
+	f.runWithProgress(ctx, check)
+	return f.report(cmd, check)
 }
 
-// prepare validates the flags without contacting the cluster.
-func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
-	if err := f.out.prepare(cmd.Context()); err != nil {
-		return err
-	}
-	if len(f.Classes) == 0 {
-		// An unset variable in a pipeline must not turn the gate into a listing that exits 0.
-		ofGate := []string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}
-		hasGateFlags := slices.ContainsFunc(ofGate, cmd.Flags().Changed) || len(f.Args) > 0
-		if hasGateFlags || f.out.writesFormat("junit") {
-			return usagef("--storage-class is missing or empty: pass at least one class, or all")
-		}
-		return nil
-	}
+// prepareJobOptions validates the flags, and completes the options of the jobs and f.dir. It does not contact
+// the cluster.
+func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 	switch {
 	case f.parallel < 1:
 		return usagef("--parallel %d: expected at least 1", f.parallel)
@@ -155,28 +179,44 @@ func (f *k8sCheckFlags) prepare(cmd *cobra.Command) (err error) {
 	if err := f.load(cmd); err != nil {
 		return err
 	}
-	f.Run, f.TTL = fmt.Sprintf("%08x", rand.Uint32()), abandonedJobTTL
+	f.Run = fmt.Sprintf("%08x", rand.Uint32())
+	f.TTL = abandonedJobTTL
 	if err := f.parseCheckArgs(cmd); err != nil {
 		return err
 	}
 	f.Deadline = f.wait + f.checkTime
-	if f.out.failOn == failOnWarn { // so that the exit code of each pod agrees
+	if f.out.failOn == failOnWarn { // so that each pod's exit code agrees with that of this command
 		f.Args = append(f.Args, "--fail-on", failOnWarn)
 	}
 	if f.dir == "" {
-		if f.dir, err = runsDir(); err != nil {
+		parent, err := runsDir()
+		if err != nil {
 			return err
 		}
-		f.dir = filepath.Join(f.dir, "k8s-"+f.Run)
+		f.dir = filepath.Join(parent, "k8s-"+f.Run)
 	}
-	// A closed pipe must not kill the process, which would leave its jobs in the cluster.
-	signal.Ignore(syscall.SIGPIPE)
 	return nil
 }
 
-// runAndReport runs the check with a progress display and writes the comparison.
-func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error {
-	ctx := cmd.Context()
+// resolveClasses validates f.Classes against the cluster, and expands "all" in it. It returns all storage
+// classes of the cluster, or none if the user may not list them.
+func (f *k8sCheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) ([]k8s.StorageClass, error) {
+	available, err := client.Classes(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return nil, codeError(exitInterrupted)
+	case errors.Is(err, k8s.ErrForbidden) && f.Classes[0] != allClasses:
+		// Kubernetes' edit role cannot list classes. A claim's events will show whether its class exists.
+		return available, nil
+	case err != nil:
+		return nil, err
+	}
+	f.Classes, err = selectClasses(f.Classes, available)
+	return available, err
+}
+
+// runWithProgress runs the jobs, and displays each change of their state.
+func (f *k8sCheckFlags) runWithProgress(ctx context.Context, check *k8s.Check) {
 	progress := newProgress(os.Stderr, f.out.quiet, "running "+units.Plural(len(check.Jobs), "job"))
 	check.Progress = func(message string) {
 		if !f.out.quiet {
@@ -185,37 +225,48 @@ func (f *k8sCheckFlags) runAndReport(cmd *cobra.Command, check *k8s.Check) error
 	}
 	check.Run(ctx)
 	progress.end()
-	var c *compare.Comparison
-	var err error
-	if ctx.Err() == nil || check.HasResults() {
-		c, err = check.Compare()
-	}
-	if c == nil { // there is no report to list what remains in the cluster
-		for _, hint := range check.RetainedVolumes() {
-			fmt.Fprintf(os.Stderr, "%s: %s\n", escape.Terminal(hint.Purpose), escape.Terminal(hint.Command))
-		}
-		if err != nil {
-			return errors.Join(err, check.CleanupErr())
-		}
+}
+
+// report writes the ranking of a finished check. An interrupted check gets a report only if it has a result.
+// The error carries the exit code.
+func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
+	ctx := cmd.Context()
+	if ctx.Err() != nil && !check.HasResults() {
+		printRetainedVolumes(check)
 		return finalError(check.CleanupErr(), codeError(exitInterrupted))
 	}
-	writeErr := f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: c})
+	comparison, err := check.Compare()
+	if err != nil {
+		printRetainedVolumes(check)
+		return errors.Join(err, check.CleanupErr())
+	}
+	writeErr := f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: comparison})
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}
-	return finalError(writeErr, statusExitError(*c.Status, f.out.failOn == failOnWarn))
+	return finalError(writeErr, statusExitError(*comparison.Status, f.out.failOn == failOnWarn))
+}
+
+// printRetainedVolumes prints the hints about volumes that remain in the cluster, for when there is no report
+// to list them.
+func printRetainedVolumes(check *k8s.Check) {
+	for _, hint := range check.RetainedVolumes() {
+		fmt.Fprintf(os.Stderr, "%s: %s\n", escape.Terminal(hint.Purpose), escape.Terminal(hint.Command))
+	}
 }
 
 // kubectl returns a client with the user's connection flags.
 func (f *k8sCheckFlags) kubectl() k8s.Kubectl {
-	var k k8s.Kubectl
-	flags := [][2]string{{"--kubeconfig", f.kubeconfig}, {"--context", f.context}, {"--namespace", f.Namespace}}
-	for _, flag := range flags {
-		if flag[1] != "" {
-			k.Flags = append(k.Flags, flag[0]+"="+flag[1])
+	var client k8s.Kubectl
+	passOn := func(flag, value string) {
+		if value != "" {
+			client.Flags = append(client.Flags, flag+"="+value)
 		}
 	}
-	return k
+	passOn("--kubeconfig", f.kubeconfig)
+	passOn("--context", f.context)
+	passOn("--namespace", f.Namespace)
+	return client
 }
 
 // selectClasses expands "all", and rejects classes that the cluster does not have.
@@ -233,10 +284,7 @@ func selectClasses(requested []string, available []k8s.StorageClass) ([]string, 
 	}
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
-			hint := ""
-			if near := suggest.Nearest(name, names); near != "" {
-				hint = fmt.Sprintf(" (did you mean %q?)", near)
-			}
+			hint := didYouMean(suggest.Nearest(name, names))
 			return nil, usagef("the cluster has no storage class %q%s; available: %s",
 				name, hint, page.JoinNames(names))
 		}
