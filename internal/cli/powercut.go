@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,8 +35,8 @@ Guide: docs/fault-testing.md`
 	return cmd
 }
 
-// requireLinux returns an error on other systems, which have no boot ID or direct I/O for the
-// test.
+// requireLinux returns an error on other systems, which lack the boot ID and the direct I/O that the test
+// needs.
 func requireLinux() error {
 	if runtime.GOOS != "linux" {
 		return errors.New("the power loss test requires Linux")
@@ -45,8 +44,11 @@ func requireLinux() error {
 	return nil
 }
 
+// powercutWriteFlags are the flags of powercut write.
+type powercutWriteFlags struct{ syncInterval time.Duration }
+
 func newPowercutWrite() *cobra.Command {
-	interval := powercut.DefaultSyncInterval
+	f := &powercutWriteFlags{}
 	cmd := &cobra.Command{
 		Use:   "write DIR",
 		Short: "Write until the power is cut, and log each acknowledged write",
@@ -66,26 +68,29 @@ It writes up to 192 MiB to a directory in DIR, which is kept for verification.
 It refuses a volume with JetStream data.`,
 		Example: `  storebench powercut write /data | ssh other 'cat >>acknowledged.log'`,
 		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := requireLinux(); err != nil {
-				return err
-			}
-			if interval < time.Second {
-				return usagef("--sync-interval %v: expected at least 1s", interval)
-			}
-			if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
-				return err
-			}
-			task := powercut.Task{Dir: args[0], Version: toolInfo().Version, SyncInterval: interval}
-			return writeUntilPowerLoss(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
-		},
+		RunE:    f.run,
 	}
-	cmd.Flags().DurationVar(&interval, "sync-interval", interval,
+	cmd.Flags().DurationVar(&f.syncInterval, "sync-interval", powercut.DefaultSyncInterval,
 		"`TIME` between syncs of streams with default sync, as sync_interval in nats.conf")
 	return cmd
 }
 
-// checkLogOutput rejects a log that is discarded, and warns about one that would lose power too.
+func (f *powercutWriteFlags) run(cmd *cobra.Command, args []string) error {
+	if err := requireLinux(); err != nil {
+		return err
+	}
+	if f.syncInterval < time.Second {
+		return usagef("--sync-interval %v: expected at least 1s", f.syncInterval)
+	}
+	if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	task := powercut.Task{Dir: args[0], Version: toolInfo().Version, SyncInterval: f.syncInterval}
+	return writeUntilPowerLoss(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
+}
+
+// checkLogOutput checks where stdout, which is the log, goes. It rejects a character device such as a
+// terminal or /dev/null, which keeps nothing. It warns about a local file, which loses power with the volume.
 func checkLogOutput(stdout, stderr io.Writer) error {
 	f, isFile := stdout.(*os.File)
 	if !isFile {
@@ -111,57 +116,67 @@ var powercutWriteTask = worker.Define("powercut-write", sendPowercut)
 // logTimeout bounds the write of one log line. It is long because ssh may prompt for a password.
 const logTimeout = time.Minute
 
-// writeUntilPowerLoss runs the writes in a worker and copies its acknowledgements to log.
-func writeUntilPowerLoss(ctx context.Context, t powercut.Task, log, stderr io.Writer) error {
+// writeUntilPowerLoss runs the writes in a worker and copies its acknowledgements to log. It returns only if
+// the test ends before the power is cut: by an interruption, a failure of the worker, or a broken log.
+func writeUntilPowerLoss(ctx context.Context, task powercut.Task, log, stderr io.Writer) error {
 	fmt.Fprintln(stderr, "this test ends with a power loss that affects everything on this machine")
 	signal.Ignore(syscall.SIGPIPE) // a broken log pipe is reported as an error
-	p, err := powercutWriteTask.Start("the volume of "+t.Dir, t)
+	writer, err := powercutWriteTask.Start("the volume of "+task.Dir, task)
 	if err != nil {
 		return err
 	}
-	writing, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	var last powercut.Line
-	err = p.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, func(m worker.Message[powercut.Line]) {
-		if last = m.Event; last.Begin != nil {
-			printTestStart(stderr, t.Dir, last)
+	writing, stopWriting := context.WithCancelCause(ctx)
+	defer stopWriting(nil)
+	var lastLine powercut.Line
+	copyToLog := func(m worker.Message[powercut.Line]) {
+		lastLine = m.Event
+		if lastLine.Begin != nil {
+			printTestStart(stderr, task.Dir, lastLine)
 		}
-		if err := writeLogLine(log, last); err != nil {
-			stop(err)
+		if err := writeLogLine(log, lastLine); err != nil {
+			stopWriting(err) // Await then returns err
 		}
-	})
-	p.Stop(0)
-	if last.Test == "" { // the test did not start
+	}
+	err = writer.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, copyToLog)
+	writer.Stop(0)
+
+	if lastLine.Test == "" { // the test did not start
 		return worker.CommandError(ctx, err)
 	}
-	if broken := (logError{}); !errors.As(err, &broken) {
+	if logIsBroken := errors.As(err, new(logError)); !logIsBroken {
 		err = worker.CommandError(ctx, err)
-		end := errorText(err)
-		if ctx.Err() != nil {
-			end = "interrupted"
-		}
-		_ = writeLogLine(log, powercut.Line{Test: last.Test, At: last.At, End: end}) // the log may be gone
+		logEarlyEnd(ctx, log, lastLine, err)
 	}
 	fmt.Fprintln(stderr, "the test stopped before the power was cut; the log can still be verified after a power loss")
 	return err
 }
 
+// logEarlyEnd records in the log why the test stopped after lastLine, before the power was cut.
+func logEarlyEnd(ctx context.Context, log io.Writer, lastLine powercut.Line, cause error) {
+	reason := errorText(cause)
+	if ctx.Err() != nil {
+		reason = "interrupted"
+	}
+	_ = writeLogLine(log, powercut.Line{Test: lastLine.Test, At: lastLine.At, End: reason}) // the log may be gone
+}
+
 // printTestStart prints the warnings in the first log line of a test, and what the user does next.
-func printTestStart(stderr io.Writer, dir string, l powercut.Line) {
-	for _, where := range l.Begin.Unsearched {
+func printTestStart(stderr io.Writer, dir string, firstLine powercut.Line) {
+	for _, where := range firstLine.Begin.Unsearched {
 		fmt.Fprintf(stderr, "warning: this volume may contain JetStream data: %s\n", escape.Terminal(where))
 	}
+	scratch := filepath.Join(dir, volume.ScratchName(firstLine.Test))
 	fmt.Fprintf(stderr, `writing to %s, which is kept for verification
 cut the power after at least 10s, boot the machine, and run: storebench powercut verify %s LOG
-`, escape.Terminal(filepath.Join(dir, volume.ScratchName(l.Test))), escape.Terminal(dir))
+`, escape.Terminal(scratch), escape.Terminal(dir))
 }
 
 // logError is a failure to write the log.
 type logError struct{ error }
 
 // writeLogLine writes a line with a timeout, since a blocked reader would silently stall the test.
-func writeLogLine(log io.Writer, l powercut.Line) error {
-	text, err := l.Encode()
+func writeLogLine(log io.Writer, line powercut.Line) error {
+	text, err := line.Encode()
 	if err != nil {
 		return err
 	}
@@ -182,13 +197,16 @@ func writeLogLine(log io.Writer, l powercut.Line) error {
 }
 
 // sendPowercut runs in a worker and sends each acknowledgement.
-func sendPowercut(ctx context.Context, t powercut.Task, out worker.Out[powercut.Line]) error {
+func sendPowercut(ctx context.Context, task powercut.Task, out worker.Out[powercut.Line]) error {
 	worker.ExitOnCancel(ctx)
-	return powercut.Write(ctx, t, out.Send)
+	return powercut.Write(ctx, task, out.Send)
 }
 
+// powercutVerifyFlags are the flags of powercut verify.
+type powercutVerifyFlags struct{ out outputs }
+
 func newPowercutVerify() *cobra.Command {
-	out := outputs{private: true}
+	f := &powercutVerifyFlags{out: outputs{private: true}}
 	cmd := &cobra.Command{
 		Use:   "verify DIR LOG...",
 		Short: "Verify the acknowledged writes after a power loss",
@@ -205,25 +223,32 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 		Example: `  ssh other cat acknowledged.log | storebench powercut verify /data -
   storebench powercut verify /data acknowledged.log -o json=powercut.json`,
 		Args: cobra.MinimumNArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(requireLinux(), out.prepare(cmd.Context())); err != nil {
-				return err
-			}
-			log, err := readPowercutLogs(cmd.Context(), cmd.InOrStdin(), args[1:])
-			if err != nil {
-				return err
-			}
-			r, err := powercutVerifyTask.Call(cmd.Context(), "the volume of "+args[0],
-				verifyInput{args[0], log}, worker.Timeouts{Idle: worker.IdleTimeout})
-			if err != nil {
-				return worker.CommandError(cmd.Context(), err)
-			}
-			v := powercut.Verification{Result: r, Dir: args[0]}
-			return out.writeDiagnosis(cmd, v, v.Verdict())
-		},
+		RunE: f.run,
 	}
-	out.addTo(cmd, pageFormats)
+	f.out.addTo(cmd, pageFormats)
 	return cmd
+}
+
+func (f *powercutVerifyFlags) run(cmd *cobra.Command, args []string) error {
+	ctx := cmd.Context()
+	dir, logNames := args[0], args[1:]
+	if err := requireLinux(); err != nil {
+		return err
+	}
+	if err := f.out.prepare(ctx); err != nil {
+		return err
+	}
+	log, err := readPowercutLogs(ctx, cmd.InOrStdin(), logNames)
+	if err != nil {
+		return err
+	}
+	result, err := powercutVerifyTask.Call(ctx, "the volume of "+dir, verifyInput{dir, log},
+		worker.Timeouts{Idle: worker.IdleTimeout})
+	if err != nil {
+		return worker.CommandError(ctx, err)
+	}
+	verification := powercut.Verification{Result: result, Dir: dir}
+	return f.out.writeDiagnosis(cmd, verification, verification.Verdict())
 }
 
 // readPowercutLogs merges the named logs of powercut write. It fails if they contain no test.
@@ -266,14 +291,15 @@ type verifyInput struct {
 }
 
 // sendVerification runs in a worker and verifies the volume against the log.
-func sendVerification(ctx context.Context, t verifyInput, out worker.Out[*powercut.Result]) error {
+func sendVerification(ctx context.Context, in verifyInput, out worker.Out[*powercut.Result]) error {
 	worker.ExitOnCancel(ctx)
-	if info, err := os.Stat(t.Dir); err != nil || !info.IsDir() {
-		return usagef("%s is not a directory: pass the DIR of storebench powercut write", t.Dir)
+	if info, err := os.Stat(in.Dir); err != nil || !info.IsDir() {
+		return usagef("%s is not a directory: pass the DIR of storebench powercut write", in.Dir)
 	}
-	r, err := powercut.Verify(ctx, t.Dir, t.Log)
-	if err == nil {
-		out.Send(r)
+	result, err := powercut.Verify(ctx, in.Dir, in.Log)
+	if err != nil {
+		return err
 	}
-	return err
+	out.Send(result)
+	return nil
 }
