@@ -5,7 +5,7 @@ import (
 	goparser "go/parser"
 	"go/token"
 	"io/fs"
-	"path/filepath"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -37,7 +37,7 @@ var flagName = regexp.MustCompile(`(?:^|[^\w-])--([a-z][a-z0-9]*(?:-[a-z0-9]+)*)
 // TestAdviceNamesRealFlags checks that every flag in an error, a piece of advice, a help text or a
 // built-in profile exists, and that one which follows a command is a flag of that command.
 func TestAdviceNamesRealFlags(t *testing.T) {
-	t.Chdir(repositoryRoot)
+	t.Parallel()
 	flagsOf := map[string][]string{} // by command, such as "k8s check"
 	var all, commands []string
 	var visit func(cmd *cobra.Command)
@@ -103,22 +103,21 @@ func programTexts(t *testing.T) map[string][]string {
 	texts := map[string][]string{}
 	for _, name := range profiles.Names() {
 		file := "profiles/" + name + ".yaml"
-		texts[file] = []string{fileText(t, file)}
+		texts[file] = []string{fileText(t, inRepository(file))}
 	}
-	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(repositoryRoot), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.IsDir() && path != "." && (entry.Name() == "testdata" || entry.Name()[0] == '.'):
-			return filepath.SkipDir
+			return fs.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
-		file, err := goparser.ParseFile(token.NewFileSet(), path, nil, goparser.SkipObjectResolution)
+		file, err := goparser.ParseFile(token.NewFileSet(), inRepository(path), nil, goparser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
-		path = filepath.ToSlash(path)
 		ast.Inspect(file, func(n ast.Node) bool {
 			text, ok := stringValue(n)
 			if ok {

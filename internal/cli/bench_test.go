@@ -14,6 +14,7 @@ import (
 
 // Each flag is rejected unless it affects a selected probe.
 func TestBenchFlagsNeedAProbe(t *testing.T) {
+	t.Parallel()
 	const (
 		clusters  = " cluster catchup"
 		workloads = " workload failover" + clusters

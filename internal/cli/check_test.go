@@ -47,6 +47,7 @@ func prepareCheck(t *testing.T, line string) *engine.Prepared {
 
 // Each workload and server flag changes the steps that run, and leaves no threshold without a step.
 func TestFlagsReachSteps(t *testing.T) {
+	t.Parallel()
 	values := map[string]string{
 		"kind": "workqueue", "stream-config": "max_age=1h", "consumer-config": "ack_policy=all", "rate": "5k",
 		"size": workload.MaxMessageSize.String(), "streams": "9", "consumers": "0", "fanout": "3", "replicas": "1",
@@ -83,6 +84,7 @@ func TestFlagsReachSteps(t *testing.T) {
 // TestServerSettings checks how flags, nats.conf and the server's version determine the settings
 // of a run, and that no secret of a nats.conf is in the request or in an error.
 func TestServerSettings(t *testing.T) {
+	t.Parallel()
 	conf := func(text string) string {
 		return tempFile(t, "nats.conf", fmt.Sprintf("authorization { user: %[1]s, password: %[1]q }\n%s\n", canary, text))
 	}

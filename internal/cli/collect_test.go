@@ -12,6 +12,7 @@ import (
 
 // A job of k8s manifests without a run in the logs is named, and prevents a pass.
 func TestCollectMissingJobs(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		flags   string
 		ran     int // the number of jobs with a log

@@ -10,6 +10,7 @@ import (
 )
 
 func TestRankingExitCode(t *testing.T) {
+	t.Parallel()
 	corpus := filepath.Join(repositoryRoot, "results", "testdata", "corpus")
 	tests := []struct {
 		a, b string
@@ -40,6 +41,7 @@ func savedBench(t *testing.T, dir string) string {
 
 // A ranking leaves a benchmark out with a warning. As one of two sides or as a baseline, it is an error.
 func TestCompareBenchmark(t *testing.T) {
+	t.Parallel()
 	const pass, warn = "testdata/runs/pass.json.zst", "testdata/runs/warn.json.zst"
 	dir := t.TempDir()
 	bench := savedBench(t, dir)

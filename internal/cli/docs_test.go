@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -15,17 +16,16 @@ import (
 	"storebench/profiles"
 )
 
-// docPages changes to the repository root and returns the text of each page by its path.
+// docPages returns the text of each page by its path in the repository.
 func docPages(t *testing.T) map[string]string {
 	t.Helper()
-	t.Chdir(repositoryRoot)
-	names, err := filepath.Glob("docs/*.md")
+	names, err := fs.Glob(os.DirFS(repositoryRoot), "docs/*.md")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
 	pages := map[string]string{}
 	for _, name := range append(names, "README.md", "CONTRIBUTING.md") {
-		pages[filepath.ToSlash(name)] = fileText(t, name)
+		pages[name] = fileText(t, inRepository(name))
 	}
 	return pages
 }
@@ -70,12 +70,14 @@ func TestDocumentedCommands(t *testing.T) {
 var outputBlock = regexp.MustCompile("(?s)(?:<!-- storebench ([^\n]*) -->\n)?```text\n(?:\\$ storebench ([^\n]*)\n)?(.*?)\n```")
 
 // TestDocumentedOutput checks that each line of a text block is in the output of its command; "…"
-// stands for omitted lines. If that command needs a volume, a comment names another that replays
+// stands for omitted lines. If that command needs a volume, a comment names another that reports
 // the saved run.
 func TestDocumentedOutput(t *testing.T) {
+	pages := docPages(t)
+	t.Chdir(repositoryRoot)
 	t.Setenv("COLUMNS", "")
 	count := 0
-	for name, text := range docPages(t) {
+	for name, text := range pages {
 		for _, block := range outputBlock.FindAllStringSubmatch(text, -1) {
 			command := cmp.Or(block[1], block[2])
 			if command == "" {
@@ -123,6 +125,7 @@ func TestDocumentedProfiles(t *testing.T) {
 
 // TestCompatibleKeysExist checks that the summaries have every key that the compatibility statement promises.
 func TestCompatibleKeysExist(t *testing.T) {
+	t.Parallel()
 	promised := regexp.MustCompile("`(\\.[a-z][\\w.\\[\\]]*)`").FindAllStringSubmatch(docPages(t)["docs/compatibility.md"], -1)
 	found := map[string]bool{}
 	var visit func(path string, value any)
@@ -140,7 +143,7 @@ func TestCompatibleKeysExist(t *testing.T) {
 		}
 	}
 	for _, sample := range []string{"slow", "capacity"} {
-		out, _ := executeRoot(t, "report", "docs/samples/"+sample+".json.zst", "--json") // the first exits 3
+		out, _ := executeRoot(t, "report", inRepository("docs/samples/"+sample+".json.zst"), "--json") // the first exits 3
 		var summary any
 		if err := json.Unmarshal([]byte(out), &summary); err != nil {
 			t.Fatal(err)
@@ -159,6 +162,7 @@ func TestCompatibleKeysExist(t *testing.T) {
 
 // TestPrometheusRecipe runs the documented jq program on a pass, a failure, a running cluster and a run without data.
 func TestPrometheusRecipe(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip("jq is not installed")
 	}
@@ -171,7 +175,7 @@ func TestPrometheusRecipe(t *testing.T) {
 		"docs/samples/cluster":          `storebench_latency_seconds{operation="publish_ack",stat="p99"} 0.`,
 		"results/testdata/corpus/tmpfs": "storebench_qualified 0\n",
 	} {
-		summary, _ := executeRoot(t, "report", run+".json.zst", "--json") // a failure exits 3
+		summary, _ := executeRoot(t, "report", inRepository(run+".json.zst"), "--json") // a failure exits 3
 		jq := exec.CommandContext(t.Context(), "jq", "-r", program)
 		jq.Stdin = strings.NewReader(summary)
 		out, err := jq.CombinedOutput()
@@ -187,7 +191,7 @@ func TestDocumentedLinks(t *testing.T) {
 	for name, text := range pages {
 		for _, found := range link.FindAllStringSubmatch(text, -1) {
 			target, anchor := path.Join(path.Dir(name), cmp.Or(found[1], path.Base(name))), found[2]
-			if _, err := os.Stat(target); err != nil {
+			if _, err := os.Stat(inRepository(target)); err != nil {
 				t.Errorf("%s links to %s: %v", name, target, err)
 			} else if anchor != "" && !slices.Contains(headingAnchors(pages[target]), anchor) {
 				t.Errorf("%s links to #%s, which %s does not have", name, anchor, target)

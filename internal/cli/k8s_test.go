@@ -59,6 +59,7 @@ func TestManifestArguments(t *testing.T) {
 
 // The error for a check that does not fit must give the smallest accepted claim and memory limit.
 func TestManifestFit(t *testing.T) {
+	t.Parallel()
 	suggestion := regexp.MustCompile(`(?s)--size (\w+).* at least (\w+) with --overrides`)
 	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB"} {
 		with := func(size, memory string) error {
@@ -95,6 +96,7 @@ func TestManifestMemory(t *testing.T) {
 }
 
 func TestManifestInvalidCheckFlags(t *testing.T) {
+	t.Parallel()
 	for args, want := range map[string]string{
 		"--duraton 20s":             "unknown flag: --duraton",
 		"--probe fsinc":             "fsinc",
@@ -228,6 +230,7 @@ func annotationFiles(pod core.PodTemplateSpec) map[string]string {
 
 // The pod reads the same profile as a local check, without the file's comments.
 func TestManifestProfileFile(t *testing.T) {
+	t.Parallel()
 	const own = `
 name: mine # ` + canary + `
 workload:
@@ -255,6 +258,7 @@ duration: 30s
 }
 
 func TestManifestInvalidProfileFile(t *testing.T) {
+	t.Parallel()
 	for want, text := range map[string]string{
 		"password or token": "description: from nats://app:" + canary + "@nats",
 		"unknown key":       "workload: {server: {key: " + canary + "}}",

@@ -7,9 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"storebench/internal/discover"
 	"storebench/internal/faultfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/clitest"
@@ -18,9 +20,16 @@ import (
 // repositoryRoot is relative to this package.
 const repositoryRoot = "../.."
 
+// inRepository returns the path of a file, given its name relative to the repository root.
+func inRepository(name string) string { return filepath.Join(repositoryRoot, name) }
+
 // searchRootEnv passes volume.StoreSearchRoot to the test binary's child processes. The shipped
 // binary does not read it.
 const searchRootEnv = "STOREBENCH_TEST_SEARCH_ROOT"
+
+// childGOGC is GOGC for the hundreds of short processes that the tests start. With the default of 100, each of
+// them collects garbage while it initializes its packages, which takes about a third of its start-up CPU time.
+const childGOGC = "400"
 
 // TestMain runs the tests, or main when this binary is started as storebench by a script or as
 // a worker process, or a nats-server when it is started by startServer.
@@ -37,9 +46,12 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()
 	}
-	if err := os.Setenv("COLUMNS", clitest.Columns); err != nil {
-		panic(err)
+	for name, value := range map[string]string{"COLUMNS": clitest.Columns, "GOGC": childGOGC} {
+		if err := os.Setenv(name, value); err != nil {
+			panic(err)
+		}
 	}
+	discover.SampleInterval = 10 * time.Millisecond
 	testscript.Main(m, map[string]func(){"storebench": main})
 }
 
@@ -51,6 +63,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, clitest.ScriptParams(func(env *testscript.Env) error {
 		dir, runs := filepath.Join(env.WorkDir, "volume"), filepath.Join(env.WorkDir, "saved")
 		env.Setenv(searchRootEnv, env.WorkDir)
+		env.Setenv("GOGC", childGOGC)
 		env.Setenv("VOLUME", dir)
 		env.Setenv("RUNS", runs)
 		if err := os.Mkdir(dir, 0o755); err != nil {

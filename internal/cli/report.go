@@ -16,8 +16,10 @@ type reportFlags struct {
 	out        outputs
 }
 
-func newReport() *cobra.Command {
-	f := &reportFlags{}
+func newReport() *cobra.Command { return new(reportFlags).command() }
+
+// command returns the report command with its flags bound to f.
+func (f *reportFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report [FILE]",
 		Short: "Evaluate and print a saved run, in any format",
@@ -45,15 +47,21 @@ Output formats and threshold syntax: docs/configuration.md`,
 }
 
 func (f *reportFlags) run(cmd *cobra.Command, args []string) error {
-	ctx := cmd.Context()
 	path, err := resolveRunPath(args)
 	if err != nil {
 		return err
 	}
-	file, err := readResult(ctx, path)
+	file, err := readResult(cmd.Context(), path)
 	if err != nil {
 		return err
 	}
+	return f.report(cmd, file)
+}
+
+// report evaluates file with the user's thresholds, and writes it to every output. The error carries the exit
+// code.
+func (f *reportFlags) report(cmd *cobra.Command, file results.File) error {
+	ctx := cmd.Context()
 	if err := f.restrictOutputs(cmd, file); err != nil {
 		return err
 	}

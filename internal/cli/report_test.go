@@ -6,18 +6,22 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
+	"storebench/results"
 )
 
 // For each --fail-on level, the JUnit report has a failure exactly if the exit code is 3, and no
 // failure or error exactly if it is 0.
 func TestJUnitMatchesExitCode(t *testing.T) {
+	t.Parallel()
 	codes := map[int]int{}
 	for _, run := range []string{"pass", "warn", "fail", "incomplete"} {
 		for _, failOn := range []string{failOnFail, failOnWarn} {
@@ -38,9 +42,26 @@ func TestJUnitMatchesExitCode(t *testing.T) {
 	}
 }
 
+// reportOn runs report on a result that has already been read, and returns its stdout. Reading a large result
+// file takes much longer than reporting it.
+func reportOn(t *testing.T, file results.File, args ...string) (string, error) {
+	t.Helper()
+	var f reportFlags
+	var out strings.Builder
+	cmd := f.command()
+	cmd.SetContext(t.Context())
+	cmd.SetOut(&out)
+	if err := cmd.ParseFlags(args); err != nil {
+		return "", asUsage(err)
+	}
+	err := f.report(cmd, file)
+	return out.String(), err
+}
+
 // Every name under metrics, groups and servers in --json is accepted by --threshold, and so is every
 // statistic of a latency.
 func TestMetricNamesAreThresholds(t *testing.T) {
+	t.Parallel()
 	bounds := map[units.Unit]string{
 		units.Ratio:   "<100%",
 		units.Seconds: "<1h", units.Bytes: "<1TiB", units.BytesPerSecond: ">1B/s", units.PerSecond: ">1/s",
@@ -58,12 +79,13 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 			Metrics         byMetric
 			Groups, Servers map[string]byMetric
 		}
-		out, err := executeRoot(t, "report", file, "--json")
+		result := runtest.ReadFile(t, file)
+		out, err := reportOn(t, result, "--json")
 		if jsonErr := json.Unmarshal([]byte(out), &summary); jsonErr != nil {
 			t.Fatalf("%s: %v, %v", file, err, jsonErr)
 		}
 		all := slices.AppendSeq(slices.Collect(maps.Values(summary.Groups)), maps.Values(summary.Servers))
-		args := []string{"report", file, "--quiet"}
+		args := []string{"--quiet"}
 		for _, values := range append(all, summary.Metrics) {
 			for metric, value := range values {
 				tested[metric] = true
@@ -84,7 +106,7 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 				}
 			}
 		}
-		if _, err := executeRoot(t, args...); errorText(err) != "" {
+		if _, err := reportOn(t, result, args...); errorText(err) != "" {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
@@ -95,6 +117,7 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 
 // A flag or a format that does not apply to a kind of result is a usage error.
 func TestReportRejectsOtherKinds(t *testing.T) {
+	t.Parallel()
 	bench := savedBench(t, t.TempDir())
 	if _, err := executeRoot(t, "report", bench, "--histogram"); err != nil {
 		t.Error(err)

@@ -86,8 +86,7 @@ func blockingProxy(t *testing.T, s *testServer, endpoint string) string {
 // TestWorkloadFrom checks which settings each source provides, that check reports the missing
 // ones, and that flags take precedence. No password is printed.
 func TestWorkloadFrom(t *testing.T) {
-	defer func(before time.Duration) { discover.SampleInterval = before }(discover.SampleInterval)
-	discover.SampleInterval = 10 * time.Millisecond
+	t.Parallel()
 	plain := startServerWithStreams(t)
 	login := func(user string) string { return fmt.Sprintf("nats://%s:%s@%s", user, canary, plain.Client) }
 	always := tempFile(t, "always.conf", "jetstream { sync_interval: always, key: "+canary+" }")
@@ -169,8 +168,7 @@ func httpGet(t *testing.T, url string) string {
 
 // A KV bucket with a watcher is found as a real server reports it.
 func TestWorkloadFromKV(t *testing.T) {
-	defer func(before time.Duration) { discover.SampleInterval = before }(discover.SampleInterval)
-	discover.SampleInterval = 10 * time.Millisecond
+	t.Parallel()
 	s := startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir()))
 	check := func(err error) {
 		t.Helper()
@@ -238,6 +236,7 @@ func requireReproduced(t *testing.T, flags string, want workload.Workload) {
 
 // Every setting survives the YAML of profiles show.
 func TestWorkloadRoundTrip(t *testing.T) {
+	t.Parallel()
 	for _, line := range []string{
 		"--rate 1.5M --size 1000 --streams 2,000 --consumers 1M --fanout 2.5 --stored 1234567890123 --erase-rate 1M",
 		"--rate 0.5 --size 1234 --consumers 0 --replicas 1 --atomic-batch 10 --compression s2",
@@ -267,6 +266,7 @@ func TestWorkloadRoundTrip(t *testing.T) {
 
 // The workload flags describe one group, so they cannot change a profile with several. The server flags can.
 func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
+	t.Parallel()
 	values := map[string]string{
 		"kind": "kv", "stream-config": "max_age=1h", "consumer-config": "ack_policy=all", "compression": "s2",
 	}
@@ -322,6 +322,7 @@ func TestRepeatedSettingsFlags(t *testing.T) {
 
 // Files go to a profile, which gives the same workload. Without rates, it can still be written for editing.
 func TestWorkloadFromFilesToProfile(t *testing.T) {
+	t.Parallel()
 	info := func(name, rest string) string {
 		return tempFile(t, name+".json", `{"config": {"name": "`+name+`", "mirror": {"name": "`+canary+`"}, `+rest+`}`)
 	}
