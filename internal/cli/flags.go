@@ -149,7 +149,8 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 	return ""
 }
 
-// failIfGiven returns the usage error "--NAME reason" for the first of the named flags that was given, or nil.
+// failIfGiven returns the usage error "--NAME reason" for the first of the named flags that was given, or
+// nil.
 func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
 	for _, name := range names {
 		if cmd.Flags().Changed(name) {

@@ -95,7 +95,8 @@ func writeCommands(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// writeFlags prints the visible flags: in helpSections if the command has --help-all, and otherwise in one list.
+// writeFlags prints the visible flags: in helpSections if the command has --help-all, and otherwise in one
+// list.
 func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 	if flags.Lookup(helpAllFlag) == nil {
 		rows := flagRows(flags, flagsOutside(flags, nil), false)
@@ -187,8 +188,8 @@ func flagUsage(f *pflag.Flag) (placeholder, usage string) {
 	return placeholder, usage
 }
 
-// writeSection prints a title and its rows, unless there are none. The descriptions start at the given column.
-// A term that is too long for the space before that column gets a line of its own.
+// writeSection prints a title and its rows, unless there are none. The descriptions start at the given
+// column. A term that is too long for the space before that column gets a line of its own.
 func writeSection(w io.Writer, title string, rows []helpRow, column int) {
 	if len(rows) == 0 {
 		return
@@ -216,8 +217,8 @@ func wrapText(text string) string {
 	return strings.Join(paragraphs, "\n\n")
 }
 
-// wrapParagraph reflows a paragraph if one of its lines is too wide. A paragraph with indented lines is a list
-// or a table, whose lines are wrapped one by one instead.
+// wrapParagraph reflows a paragraph if one of its lines is too wide. A paragraph with indented lines is a
+// list or a table, whose lines are wrapped one by one instead.
 func wrapParagraph(paragraph string) string {
 	lines := strings.Split(paragraph, "\n")
 	if !slices.ContainsFunc(lines, tooWide) {

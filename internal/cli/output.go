@@ -162,7 +162,8 @@ func (o *outputs) addVerdictFlags(cmd *cobra.Command, thresholds *[]profiles.Thr
 }
 
 func (o *outputs) addHistogram(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "print a latency histogram for each row of the latency tables")
+	cmd.Flags().BoolVar(&o.histogram, "histogram", false,
+		"print a latency histogram for each row of the latency tables")
 }
 
 // prepare validates the flags and resolves the destinations before anything is measured. Text goes
@@ -242,8 +243,8 @@ func (o *outputs) options() render.Options {
 	return options
 }
 
-// write renders report to every destination. stdout comes first, because a file may be on a hung volume. Files
-// are saved concurrently, so that their timeouts do not add up.
+// write renders report to every destination. stdout comes first, because a file may be on a hung volume.
+// Files are saved concurrently, so that their timeouts do not add up.
 func (o *outputs) write(ctx context.Context, stdout io.Writer, report render.Report) error {
 	errs := make([]error, len(o.destinations))
 	for i, dest := range o.destinations {

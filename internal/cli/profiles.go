@@ -124,8 +124,8 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 		return source.Text, nil
 	}
 	if slices.Contains(profiles.Names(), p.Name) {
-		// A built-in name and version identify the original workload, so the result becomes a new profile that
-		// inherits the thresholds.
+		// A built-in name and version identify the original workload, so the result becomes a new profile
+		// that inherits the thresholds.
 		p.Extends = p.Name
 		p.Name = "my-" + p.Name
 		p.Version = 1

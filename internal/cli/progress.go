@@ -36,8 +36,8 @@ const defaultColumns = 80
 type progressView struct {
 	out   *os.File
 	quiet bool
-	// redraws is set if out is a terminal and quiet is not set. Then only the draw goroutine writes to out, so
-	// that a terminal that has stopped its output (Ctrl-S) cannot block the run.
+	// redraws is set if out is a terminal and quiet is not set. Then only the draw goroutine writes to out,
+	// so that a terminal that has stopped its output (Ctrl-S) cannot block the run.
 	redraws bool
 	drawing sync.WaitGroup
 	ended   chan struct{}
@@ -132,8 +132,8 @@ func (v *progressView) setStatus(format string, args ...any) {
 	v.state = progressState{step: fmt.Sprintf(format, args...), start: v.state.start}
 }
 
-// printProgress prints a progress line if one is due. The first is due at once. The remaining lines are spread
-// evenly until the estimated end of the run, at least a second apart.
+// printProgress prints a progress line if one is due. The first is due at once. The remaining lines are
+// spread evenly until the estimated end of the run, at least a second apart.
 func (v *progressView) printProgress(state progressState) {
 	linesLeft := min(maxProgressLines-v.progressLines, maxLines-v.lines)
 	if linesLeft <= 0 {
@@ -188,8 +188,8 @@ func (v *progressView) takeUpdate() (progressState, []string) {
 	return v.state, notes
 }
 
-// width returns the number of columns that the progress line may use. It leaves room for an echoed ^C, because
-// a line that has wrapped cannot be erased.
+// width returns the number of columns that the progress line may use. It leaves room for an echoed ^C,
+// because a line that has wrapped cannot be erased.
 func (v *progressView) width() int {
 	columns, _, err := term.GetSize(int(v.out.Fd()))
 	if err != nil || columns == 0 {
@@ -233,7 +233,8 @@ func (s progressState) line(width int) string {
 	)
 	columns := text.StringWidthWithoutEscSequences
 
-	// The choice of estimate ignores the actual reading, so that the step's name does not move between updates.
+	// The choice of estimate ignores the actual reading, so that the step's name does not move between
+	// updates.
 	estimate, shortEstimate := s.estimate()
 	if columns(estimate+s.step)+readingWidth > width {
 		estimate = shortEstimate
@@ -256,7 +257,8 @@ func (s progressState) line(width int) string {
 	return text.Snip(s.step, width, "…")
 }
 
-// formatReading returns the parts of a reading, each with a leading separator. A part without a value is empty.
+// formatReading returns the parts of a reading, each with a leading separator. A part without a value is
+// empty.
 func formatReading(r activity.Reading) (rate, meanLatency, maxLatency string) {
 	switch r.Unit {
 	case "":
@@ -285,8 +287,8 @@ var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
 // progressShown is set while a progress line is on the terminal.
 var progressShown atomic.Bool
 
-// printWaiting is worker.OnIdle. It closes workerIdle, and prints that a worker is blocked on the named file or
-// volume, unless a progress line is shown.
+// printWaiting is worker.OnIdle. It closes workerIdle, and prints that a worker is blocked on the named file
+// or volume, unless a progress line is shown.
 func printWaiting(name string) {
 	markWorkerIdle()
 	if !progressShown.Load() {

@@ -55,7 +55,8 @@ func resolveOutput(ctx context.Context, file string, inputs []string) (outputFil
 	case ctx.Err() != nil:
 		return outputFile{}, codeError(exitInterrupted)
 	case resolved.Regular && errors.Is(err, worker.ErrTimeout):
-		// The output is writable, and the worker hung on an input. The command reports that when it uses the input.
+		// The output is writable, and the worker hung on an input. The command reports that when it uses the
+		// input.
 		return resolved, nil
 	}
 	return resolved, asUsage(err)
@@ -68,8 +69,8 @@ type resolveInput struct {
 
 var resolveTask = worker.Define("resolve-output", sendResolved)
 
-// sendResolved is the worker side of resolveOutput. It sends the resolved output before it touches the inputs,
-// which may be on a hung volume.
+// sendResolved is the worker side of resolveOutput. It sends the resolved output before it touches the
+// inputs, which may be on a hung volume.
 func sendResolved(_ context.Context, in resolveInput, out worker.Out[outputFile]) error {
 	resolved, err := checkWritable(in.File)
 	if err != nil {
@@ -88,8 +89,8 @@ func sendResolved(_ context.Context, in resolveInput, out worker.Out[outputFile]
 	return nil
 }
 
-// checkWritable resolves the path of file, and tests that a temporary file can be created beside it. A special
-// file needs no such test, because it is written in place.
+// checkWritable resolves the path of file, and tests that a temporary file can be created beside it. A
+// special file needs no such test, because it is written in place.
 func checkWritable(file string) (outputFile, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {

@@ -241,8 +241,8 @@ func cutPower(ctx context.Context, volume *faultfs.Block, out io.Writer) error {
 	return nil
 }
 
-// setFaults replaces the volume's faults with the semicolon-separated ones in line, and prints the outcome. An
-// invalid line changes nothing.
+// setFaults replaces the volume's faults with the semicolon-separated ones in line, and prints the outcome.
+// An invalid line changes nothing.
 func setFaults(volume *faultfs.Block, out io.Writer, line string) {
 	var texts []string
 	for text := range strings.SplitSeq(line, ";") {

@@ -160,8 +160,9 @@ func (f *workloadFlags) addGroupFlagsExcept(cmd *cobra.Command, except ...string
 	}
 }
 
-// recordGroupFlag keeps the text of a flag for applyGroupFlags, because the profile that it changes has not been
-// loaded yet. It validates the text on an empty group. The values of a repeated settings flag accumulate.
+// recordGroupFlag keeps the text of a flag for applyGroupFlags, because the profile that it changes has not
+// been loaded yet. It validates the text on an empty group. The values of a repeated settings flag
+// accumulate.
 func (f *workloadFlags) recordGroupFlag(flag groupFlag, text string) error {
 	earlier := f.groupValues[flag.name]
 	if earlier != "" && strings.HasSuffix(flag.name, settingsSuffix) {
@@ -171,8 +172,8 @@ func (f *workloadFlags) recordGroupFlag(flag groupFlag, text string) error {
 	return flag.set(&streamGroup{}, text)
 }
 
-// addVersionAndSync adds --server-version and --sync. bench shares these two, but has lists of its own for the
-// cipher and the I/O semaphore.
+// addVersionAndSync adds --server-version and --sync. bench shares these two, but has lists of its own for
+// the cipher and the I/O semaphore.
 func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
 	addFlag(cmd, &f.version, "server-version", serverVersion, "use the defaults of nats-server `VERSION` (2.10+)")
 	addFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default, always or a duration")
@@ -184,7 +185,8 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	f.addVersionAndSync(cmd)
 	addRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
 		"read the workload from a running cluster\n or its files. `SOURCE` is nats://HOST, a nats CLI context, "+
-			"a monitoring port (nats-0:8222), or a file from /jsz, nats stream info --json or nats consumer info --json")
+			"a monitoring port (nats-0:8222), or a file from /jsz, nats stream info --json or "+
+			"nats consumer info --json")
 	addFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
 	addFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
 		"read the server's settings and DIR from this `FILE`")
@@ -205,8 +207,8 @@ type workloadExtras struct {
 }
 
 // apply changes the workload w of a profile, and validates the result. From the lowest precedence to the
-// highest, the sources are: the profile, --workload-from, --nats-config, and the other flags. forCluster is set
-// if w will run on an existing cluster, which has its own server settings.
+// highest, the sources are: the profile, --workload-from, --nats-config, and the other flags. forCluster is
+// set if w will run on an existing cluster, which has its own server settings.
 func (f *workloadFlags) apply(
 	cmd *cobra.Command, w *workload.Workload, forCluster bool,
 ) (extras workloadExtras, err error) {
@@ -272,8 +274,8 @@ func (f *workloadFlags) resolveUnknownRates(found discover.Found, extras *worklo
 	return nil
 }
 
-// checkConsistent returns a usage error if w is invalid. Each flag has been validated on its own, so that means
-// that settings contradict each other.
+// checkConsistent returns a usage error if w is invalid. Each flag has been validated on its own, so that
+// means that settings contradict each other.
 func (f *workloadFlags) checkConsistent(w *workload.Workload) error {
 	problems := w.Validate()
 	mustBeValid := w.Rate() > 0 || !f.draft // a draft without a rate is not yet a valid workload
@@ -283,8 +285,8 @@ func (f *workloadFlags) checkConsistent(w *workload.Workload) error {
 	return nil
 }
 
-// unknownRateError returns the usage error for streams whose rate was not discovered. Assuming a rate of 0 for
-// them would understate the load.
+// unknownRateError returns the usage error for streams whose rate was not discovered. Assuming a rate of 0
+// for them would understate the load.
 func unknownRateError(found discover.Found) error {
 	advice := "add --rate (msg/s)"
 	if len(found.Streams) > 1 {
@@ -328,8 +330,8 @@ func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload
 	return nil
 }
 
-// applyServer changes the server settings s: first by what --workload-from found, then by nats.conf, which may
-// be nil, and then by the flags.
+// applyServer changes the server settings s: first by what --workload-from found, then by nats.conf, which
+// may be nil, and then by the flags.
 func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, conf *config.Config) error {
 	// The version comes first, because it determines what nats.conf may contain.
 	if f.version != "" {
