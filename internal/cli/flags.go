@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"storebench/internal/suggest"
+)
+
+// parsedValue is a pflag.Value that passes the text of its flag to set. It keeps the last text, which may
+// name an input file; see outputs.possibleInputs.
+type parsedValue struct {
+	text string
+	set  func(text string) error
+}
+
+func (v *parsedValue) String() string { return v.text }
+func (v *parsedValue) Type() string   { return "value" }
+
+func (v *parsedValue) Set(text string) error {
+	v.text = strings.TrimSpace(text)
+	return v.set(v.text)
+}
+
+// addFlag adds a flag whose parsed text is stored in *value. See flagRow for the notation of usage.
+func addFlag[T any](cmd *cobra.Command, value *T, name string, parse parser[T], usage string) {
+	set := func(text string) (err error) {
+		*value, err = parse(text)
+		return err
+	}
+	cmd.Flags().Var(&parsedValue{set: set}, name, usage)
+}
+
+// addRepeatedFlag adds a flag that appends to *values each time that it is given.
+func addRepeatedFlag[T any](cmd *cobra.Command, values *[]T, name string, parse parser[T], usage string) {
+	parseAndAppend := func(text string) ([]T, error) {
+		value, err := parse(text)
+		return append(*values, value), err
+	}
+	addFlag(cmd, values, name, parseAndAppend, usage+" (repeatable)")
+}
+
+// leadingZero matches a list item such as the 096 of 4,096, whose comma was meant as a thousands separator.
+var leadingZero = regexp.MustCompile(`^0\d`)
+
+// addListFlag adds a flag of comma-separated items, which are appended to *values each time that it is given.
+// example is a valid list, for error messages.
+func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem parser[T], example, usage string) {
+	parseAndAppend := func(text string) ([]T, error) {
+		list := *values
+		for item := range strings.SplitSeq(text, ",") {
+			item = strings.TrimSpace(item)
+			if leadingZero.MatchString(item) {
+				return nil, fmt.Errorf("expected a list without thousands separators, such as %s", example)
+			}
+			value, err := parseItem(item)
+			if err != nil {
+				return nil, fmt.Errorf("%w; a list is written as %s", err, example)
+			}
+			list = append(list, value)
+		}
+		return list, nil
+	}
+	addFlag(cmd, values, name, parseAndAppend, usage)
+}
+
+// secondsValue is a duration flag that also accepts plain seconds.
+type secondsValue struct{ pflag.Value }
+
+func (v secondsValue) Set(text string) error {
+	d, err := parseDuration(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(d.String())
+}
+
+// acceptSeconds makes every duration flag of cmd and its subcommands accept plain seconds.
+func acceptSeconds(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "duration" {
+			f.Value = secondsValue{f.Value}
+		}
+	})
+	for _, sub := range cmd.Commands() {
+		acceptSeconds(sub)
+	}
+}
+
+// flagError turns an error of the flag parser into a one-line usage error.
+func flagError(cmd *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name, _, hasValue := strings.Cut(unknown.GetSpecifiedName(), " ")
+		if hasValue && cmd.Flags().Lookup(name) != nil {
+			// The message omits the value, which may be a password.
+			return usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
+		}
+		return usagef("%w%s (see: %s --help)", err, suggestFlag(cmd, name), cmd.CommandPath())
+	}
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return usagef("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), invalidValueReason(invalid))
+	}
+	return usagef("%w (see: %s --help)", err, cmd.CommandPath())
+}
+
+// invalidValueReason returns why a flag's value was rejected. pflag's own flag types fail with an error of
+// strconv, which is replaced by a description of the accepted values.
+func invalidValueReason(invalid *pflag.InvalidValueError) error {
+	reason := invalid.Unwrap()
+	if _, fromStrconv := errors.AsType[*strconv.NumError](reason); !fromStrconv {
+		return reason
+	}
+	switch invalid.GetFlag().Value.Type() {
+	case "bool":
+		return errors.New("expected true or false")
+	case "float64":
+		return errors.New("expected a number")
+	}
+	return errors.New("expected a whole number")
+}
+
+// suggestFlag returns a hint for an unknown flag, or "". For the nats CLI's -s and --server, the hint shows
+// how cmd takes a server's address. For any other flag, it names a similar one.
+func suggestFlag(cmd *cobra.Command, name string) string {
+	if name == "s" || name == "server" {
+		switch {
+		case strings.Contains(cmd.Use, "nats://HOST"), cmd.Name() == "doctor":
+			return didYouMean(cmd.Name() + " nats://HOST")
+		case cmd.Flags().Lookup("workload-from") != nil:
+			return didYouMean("--workload-from nats://HOST")
+		}
+		return ""
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names = append(names, flag.Name)
+		}
+	})
+	if near := suggest.Nearest(name, names); near != "" {
+		return didYouMean("--" + near)
+	}
+	return ""
+}
+
+// failIfGiven returns the usage error "--NAME reason" for the first of the named flags that was given, or
+// nil.
+func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
+	for _, name := range names {
+		if cmd.Flags().Changed(name) {
+			return usagef("--%s %s", name, reason)
+		}
+	}
+	return nil
+}
+
+// givenFlags returns the names of the flags on the command line, sorted.
+func givenFlags(cmd *cobra.Command) []string {
+	var names []string
+	cmd.Flags().Visit(func(flag *pflag.Flag) { names = append(names, flag.Name) })
+	return names
+}
