@@ -37,9 +37,8 @@ const (
 	maxCatchupConsumers = 200
 	// minCatchupTimeout is the timeout of a catch-up, unless the stream takes longer to fill.
 	minCatchupTimeout = 2 * time.Minute
-	// Before the server rejoins, the load is measured for baselineTime, after baselineWarmup.
-	baselineWarmup = 500 * time.Millisecond
-	baselineTime   = 3 * time.Second
+	// baselineTime is how long the load runs before the server rejoins.
+	baselineTime = 3500 * time.Millisecond
 	// pullBatch is the number of messages in a consumer's pull request.
 	pullBatch = 100
 )
@@ -88,9 +87,7 @@ func (p *Catchup) Info() Info {
 	return spec.info(Info{
 		Metrics: []metrics.Metric{
 			metrics.CatchupTime, metrics.CatchupMemory, metrics.CatchupMissing, metrics.CatchupErrors,
-			metrics.CatchupPublishAck, metrics.PublishAckBeforeCatchup, metrics.CatchupSpeed,
-			metrics.CatchupRoutePending, metrics.CatchupReadAmplification, metrics.CatchupLeadersLost,
-			metrics.CatchupDeliveryRate,
+			metrics.CatchupPublishAck, metrics.CatchupSpeed,
 		},
 		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,
@@ -114,10 +111,10 @@ func (p *Catchup) measure(ctx context.Context, rc *raftCluster) (measure.Rounds,
 	err := c.run(ctx)
 	c.monitor.stop()
 	if c.during == nil {
-		return c.before, err
+		return nil, err
 	}
 	c.monitor.addMeasurements(c.during)
-	return append(c.before, *c.during), err
+	return measure.Rounds{*c.during}, err
 }
 
 // The cost model of a round: each server needs the stream's size plus fitServerMemory, and it

@@ -12,30 +12,23 @@ import (
 )
 
 // addMeasurements adds to r, the round of the catch-up, each server's peak memory with its time series and
-// breakdown. It also adds the leader's peak route backlog. The monitor must have been stopped.
+// breakdown. The monitor must have been stopped.
 func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
 	end := r.Start.Add(units.FromSeconds(r.Elapsed) + monitorInterval)
 	for i, history := range mon.servers {
 		duringRound := history.between(r.Start, end)
-		peakResident := maxOf(duringRound, memorySample.resident)
+		peakResident := maxResident(duringRound)
 		if peakResident == 0 {
 			continue
 		}
 		memory := measure.Value(metrics.CatchupMemory, float64(peakResident)).Of(serverNames[i])
-		memory.Series = newSeries(history.samples, r.Start, memorySample.resident)
+		memory.Series = newSeries(history.samples, r.Start)
 		memory.Parts = history.peakParts(peakResident)
 		if memory.Parts == nil {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("no memory breakdown of %s: it returned no heap profile (%v)",
 				serverNames[i], history.profileErr))
 		}
 		r.Add(memory)
-
-		if i == witness {
-			peakPending := maxOf(duringRound, memorySample.routePending)
-			pending := measure.Value(metrics.CatchupRoutePending, float64(peakPending))
-			pending.Series = newSeries(history.samples, r.Start, memorySample.routePending)
-			r.Add(pending)
-		}
 	}
 }
 
@@ -46,13 +39,10 @@ func (s memoryHistory) between(start, end time.Time) []memorySample {
 	})
 }
 
-func (sample memorySample) resident() int64     { return sample.memory.Resident }
-func (sample memorySample) routePending() int64 { return sample.pending }
-
-// maxOf returns the largest value of any sample.
-func maxOf(samples []memorySample, value func(memorySample) int64) (peak int64) {
+// maxResident returns the highest resident memory of any sample.
+func maxResident(samples []memorySample) (peak int64) {
 	for _, sample := range samples {
-		peak = max(peak, value(sample))
+		peak = max(peak, sample.memory.Resident)
 	}
 	return peak
 }
@@ -61,10 +51,8 @@ func maxOf(samples []memorySample, value func(memorySample) int64) (peak int64) 
 const maxSeriesLen = 60
 
 // downsample divides the time of samples, which must not be empty, into at most maxSeriesLen equal intervals.
-// It returns the sample with the largest value in each. An empty interval repeats the previous one.
-func downsample(
-	samples []memorySample, value func(memorySample) int64,
-) (peaks []memorySample, interval time.Duration) {
+// It returns the sample with the highest resident memory in each. An empty interval repeats the previous one.
+func downsample(samples []memorySample) (peaks []memorySample, interval time.Duration) {
 	begin := samples[0].at
 	span := samples[len(samples)-1].at.Sub(begin) + monitorInterval
 	count := int(min(maxSeriesLen, span/monitorInterval))
@@ -73,7 +61,7 @@ func downsample(
 	peaks = make([]memorySample, count)
 	for _, sample := range samples {
 		i := min(count-1, int(sample.at.Sub(begin)/interval))
-		if peaks[i].at.IsZero() || value(sample) > value(peaks[i]) {
+		if peaks[i].at.IsZero() || sample.memory.Resident > peaks[i].memory.Resident {
 			peaks[i] = sample
 		}
 	}
@@ -85,13 +73,13 @@ func downsample(
 	return peaks, interval
 }
 
-// newSeries returns the time series of value. It includes the samples before start as a baseline.
-func newSeries(samples []memorySample, start time.Time, value func(memorySample) int64) *measure.Series {
-	peaks, interval := downsample(samples, value)
+// newSeries returns the time series of the resident memory. It includes the samples before start as a baseline.
+func newSeries(samples []memorySample, start time.Time) *measure.Series {
+	peaks, interval := downsample(samples)
 	baselineSeconds := max(0, start.Sub(samples[0].at).Seconds())
 	series := &measure.Series{Interval: interval.Seconds(), Before: baselineSeconds}
 	for _, sample := range peaks {
-		series.Values = append(series.Values, float64(value(sample)))
+		series.Values = append(series.Values, float64(sample.memory.Resident))
 	}
 	return series
 }
@@ -123,13 +111,13 @@ func (s memoryHistory) peakParts(peak int64) []measure.Part {
 
 // partSeries returns a time series of the bytes of each part, by name.
 func (s memoryHistory) partSeries() map[string][]float64 {
-	points, _ := downsample(s.samples, memorySample.resident)
+	points, _ := downsample(s.samples)
 	byPart := map[string][]float64{}
 	for i, sample := range points {
-		if sample.resident() == 0 {
+		if sample.memory.Resident == 0 {
 			continue // the server was down
 		}
-		for _, part := range s.profileAt(sample.at).parts(sample.resident()) {
+		for _, part := range s.profileAt(sample.at).parts(sample.memory.Resident) {
 			if byPart[part.name] == nil {
 				byPart[part.name] = make([]float64, len(points))
 			}

@@ -50,9 +50,8 @@ type memoryHistory struct {
 
 // memorySample is one reading of a server's memory.
 type memorySample struct {
-	at      time.Time
-	memory  testcluster.Memory
-	pending int64 // bytes queued for the target; set only for the leader
+	at     time.Time
+	memory testcluster.Memory
 }
 
 // heapSample is a heap profile with the server's memory at that time.
@@ -126,9 +125,6 @@ func (mon *memoryMonitor) sample(ctx context.Context) {
 	for i, n := range mon.cluster.Nodes() {
 		servers.Go(func() {
 			now := memorySample{at: time.Now(), memory: n.Memory()}
-			if i == witness {
-				now.pending = mon.routePending(ctx)
-			}
 			history := &mon.servers[i]
 			history.samples = append(history.samples, now)
 			if mon.profiling.Load() && history.needsProfile(now.memory.Resident) {
@@ -137,15 +133,6 @@ func (mon *memoryMonitor) sample(ctx context.Context) {
 		})
 	}
 	servers.Wait()
-}
-
-// routePending returns the bytes that the leader has queued for the target, or 0 if the leader does
-// not answer in time.
-func (mon *memoryMonitor) routePending(ctx context.Context) int64 {
-	ctx, cancel := context.WithTimeout(ctx, 2*monitorInterval)
-	defer cancel()
-	pending, _ := mon.cluster.Node(witness).PendingBytes(ctx, mon.cluster.Node(target))
-	return pending
 }
 
 // needsProfile reports whether the resident bytes have changed enough since the last heap profile.

@@ -28,7 +28,6 @@ type catchupRound struct {
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
 
-	before   measure.Rounds // the baseline, while the target is down
 	during   *measure.Round // from the restart until the target was current or timed out; nil until then
 	timedOut bool           // the target did not catch up in time
 }
@@ -41,7 +40,7 @@ func (c *catchupRound) run(ctx context.Context) error {
 		c.fillHalf,
 		c.compactLogs,
 		c.startReaders,
-		c.measureBaseline,
+		c.runBaseline,
 		c.measureCatchup,
 	}
 	for _, step := range steps {
@@ -170,19 +169,16 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 	return nil
 }
 
-// measureBaseline measures the ack latency while the target is down.
-func (c *catchupRound) measureBaseline(ctx context.Context) error {
+// runBaseline runs the load while the target is down, so that the memory samples show what the other servers
+// use without a catch-up.
+func (c *catchupRound) runBaseline(ctx context.Context) error {
+	const (
+		group  = 0
+		warmup = 0
+	)
 	c.monitor.sampling.Store(true)
-	sampler := c.env.StartSampler(c.pids()...)
-	start := time.Now().Add(baselineWarmup)
-	out, err := load.Run(ctx, c.openLoop(0, baselineWarmup, baselineTime), c.publishOne)
-	stats := sampler.Stop()
-	if err != nil {
-		return err
-	}
-	acks := measure.Latency(metrics.PublishAckBeforeCatchup, out.Response)
-	c.before = append(c.before, measure.NewRound(start, out.Elapsed, stats, acks))
-	return nil
+	_, err := load.Run(ctx, c.openLoop(group, warmup, baselineTime), c.publishOne)
+	return err
 }
 
 // publishOne publishes a message and records its sequence.
@@ -208,8 +204,6 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 		return err
 	}
 	sampler := c.env.StartSampler(c.pids()...)
-	deliveredBefore := c.consumers.Delivered.Load()
-	leaderReadBefore := leader.ReadBytes(ctx)
 	start := time.Now()
 	c.monitor.profiling.Store(true)
 	if err := c.cluster.Node(target).Rejoin(); err != nil {
@@ -220,19 +214,14 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	stopPublishing := c.startPublishing(ctx)
 	received, err := c.awaitCurrent(ctx)
 	elapsed := time.Since(start)
-	leaderReadAfter := leader.ReadBytes(ctx)
-	delivered := c.consumers.Delivered.Load() - deliveredBefore
 	published := stopPublishing()
 
 	speed := float64(received.Bytes) / elapsed.Seconds()
 	c.during = new(measure.NewRound(start, elapsed, sampler.Stop(),
 		measure.Latency(metrics.CatchupTime, singleOp(elapsed, err == nil)),
 		measure.Value(metrics.CatchupSpeed, speed),
-		measure.Latency(metrics.CatchupPublishAck, published.Response),
-		measure.Value(metrics.CatchupDeliveryRate, float64(delivered)/elapsed.Seconds())))
-	c.during.Add(c.leaderLosses(ctx, metrics.CatchupLeadersLost)...)
+		measure.Latency(metrics.CatchupPublishAck, published.Response)))
 	c.recordErrors()
-	c.recordReadAmplification(leaderReadBefore, leaderReadAfter, received.Bytes)
 	if err != nil {
 		c.during.Warnings = append(c.during.Warnings, describeProgress(received.Bytes, missed.Bytes, speed))
 	}
@@ -260,17 +249,6 @@ func (c *catchupRound) startPublishing(ctx context.Context) (stop func() load.Ou
 		cancel()
 		return <-outcome
 	}
-}
-
-// recordReadAmplification records how many bytes the leader read for each byte that the target received.
-// readBefore and readAfter are the leader's cumulative counts, which are 0 if unknown.
-func (c *catchupRound) recordReadAmplification(readBefore, readAfter int64, received uint64) {
-	if readBefore == 0 || readAfter == 0 || received == 0 {
-		return
-	}
-	// The difference is about 0, and may be negative, if the leader served everything from memory.
-	read := max(0, readAfter-readBefore)
-	c.during.Add(measure.Value(metrics.CatchupReadAmplification, float64(read)/float64(received)))
 }
 
 // describeProgress describes a catch-up that was stopped. speed is in bytes per second.

@@ -180,7 +180,7 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 		round.Add(measure.Value(metrics.DeliveryRate, deliveryRate))
 	}
 	round.Add(monitor.measurements(total.Elapsed)...)
-	round.Add(rc.leaderLosses(ctx, metrics.LeadersLost)...)
+	round.Add(rc.leaderLosses(ctx)...)
 	return measure.Rounds{round}, monitorErr
 }
 

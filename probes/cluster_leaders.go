@@ -76,10 +76,10 @@ func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
 	return byGroup, context.Cause(ctx)
 }
 
-// leaderLosses returns the number of elections since the leaders were moved into place, as a measurement of
-// metric. Without term numbers, a changed leader counts as one election. It returns nil if the servers do not
+// leaderLosses returns the number of elections since the leaders were moved into place, as a measurement.
+// Without term numbers, a changed leader counts as one election. It returns nil if the servers do not
 // answer.
-func (rc *raftCluster) leaderLosses(ctx context.Context, metric metrics.Metric) []measure.Measurement {
+func (rc *raftCluster) leaderLosses(ctx context.Context) []measure.Measurement {
 	now, err := rc.terms(ctx)
 	if err != nil || rc.initialTerms == nil {
 		return nil
@@ -97,5 +97,5 @@ func (rc *raftCluster) leaderLosses(ctx context.Context, metric metrics.Metric) 
 			lost++
 		}
 	}
-	return []measure.Measurement{measure.Value(metric, lost)}
+	return []measure.Measurement{measure.Value(metrics.LeadersLost, lost)}
 }

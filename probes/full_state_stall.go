@@ -27,7 +27,7 @@ const (
 // Info implements Probe.
 func (p *WriteFullStateStall) Info() Info {
 	info := p.stateInfo(dirtyBytes + 2*int64(p.Size))
-	info.Metrics = []metrics.Metric{metrics.WriteFullStateStall, metrics.StoreLockWait, metrics.StateSize}
+	info.Metrics = []metrics.Metric{metrics.WriteFullStateStall, metrics.StateSize}
 	return info
 }
 
@@ -69,7 +69,7 @@ func (p *WriteFullStateStall) measureDuringSyncs(ctx context.Context, env *Env, 
 	stats.Semaphore = toSemaphoreWaits(s.server.SemaphoreStats())
 
 	elapsed := time.Since(start)
-	round := measure.NewRound(start, elapsed, stats, writer.measurements(elapsed)...)
+	round := measure.NewRound(start, elapsed, stats, writer.measurement(elapsed))
 	if err == nil {
 		round.Add(stateSize(s))
 	}
@@ -96,9 +96,8 @@ const statePause = 5 * time.Millisecond
 
 // stateCall is one call of WriteFullState.
 type stateCall struct {
-	end      time.Duration // since the start of the round
-	latency  time.Duration
-	lockWait time.Duration // how long a reader that arrived with the call waited for the store's lock
+	end     time.Duration // since the start of the round
+	latency time.Duration
 }
 
 // stateWriter calls WriteFullState during each sync and records the calls.
@@ -160,23 +159,13 @@ func (w *stateWriter) withLock(fn func()) {
 	fn()
 }
 
-// writeState writes the state once. A concurrent reader times the wait for the store's lock, which
-// WriteFullState takes first. That wait excludes the block locks, the encoding, the file write and the
-// final store lock.
+// writeState writes the state once, and returns the timing of that call.
 func (w *stateWriter) writeState(store *natsfs.Store) (stateCall, error) {
-	readerWait := make(chan time.Duration, 1)
 	begin := time.Now()
-	go func() {
-		store.WaitReadLock()
-		readerWait <- time.Since(begin)
-	}()
 	store.MarkDirty() // as a new message would; a clean state is not written
 	err := store.WriteFullState()
 	end := time.Now()
-
-	latency := end.Sub(begin)
-	lockWait := min(<-readerWait, latency)
-	return stateCall{end: end.Sub(w.start), latency: latency, lockWait: lockWait}, err
+	return stateCall{end: end.Sub(w.start), latency: end.Sub(begin)}, err
 }
 
 // writeErrors returns the errors of all failed calls so far, or nil.
@@ -186,16 +175,14 @@ func (w *stateWriter) writeErrors() error {
 	return w.err
 }
 
-// measurements returns the latency and the lock wait of the slowest call of each sync. A call that is still
+// measurement returns the latency of the slowest call of each sync. A call that is still
 // running counts as unfinished.
-func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement {
+func (w *stateWriter) measurement(elapsed time.Duration) measure.Measurement {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	latencies := measure.NewRecorder(1, elapsed)
-	lockWaits := measure.NewRecorder(1, elapsed)
 	for _, call := range w.slowest {
 		latencies.Shard(0).Record(call.end, call.latency)
-		lockWaits.Shard(0).Record(call.end, call.lockWait)
 	}
 	perSync := latencies.Distribution()
 	now := time.Now()
@@ -204,8 +191,5 @@ func (w *stateWriter) measurements(elapsed time.Duration) []measure.Measurement 
 	}
 	// A sync that was aborted between two calls has no call in flight, but is unfinished too.
 	perSync.Unfinished = w.syncsStarted - int64(len(w.slowest))
-	return []measure.Measurement{
-		measure.Latency(metrics.WriteFullStateStall, perSync),
-		measure.Latency(metrics.StoreLockWait, lockWaits.Distribution()),
-	}
+	return measure.Latency(metrics.WriteFullStateStall, perSync)
 }

@@ -44,7 +44,7 @@ func (p *LastChecksum) Info() Info {
 	files := int64(p.Concurrency) * filesPerStore
 	return Info{
 		Metrics: []metrics.Metric{
-			metrics.LastChecksum, metrics.LastChecksumDisk, metrics.LastChecksumWarm, metrics.LastChecksumBatch,
+			metrics.LastChecksum, metrics.LastChecksumDisk, metrics.LastChecksumBatch,
 		},
 		Footprint: Footprint{Bytes: stored + files*fileBlockBytes + serverBytes, Files: files + serverFiles},
 		Memory:    2 * stored, // the cold and the warm read
@@ -66,7 +66,6 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error
 		dir:            filepath.Join(env.Dir, "stores"),
 		semaphoreStats: s.server.SemaphoreStats,
 		cold:           measure.NewRecorder(1, env.Duration),
-		warm:           measure.NewRecorder(1, env.Duration),
 		disk:           measure.NewRecorder(1, env.Duration),
 		coldReads:      env.Meter.Counter(activity.Operations, 1),
 	}
@@ -145,7 +144,7 @@ type checksumReader struct {
 	abortedAfter   time.Duration  // how long the unfinished reads had run
 	totalBatchTime time.Duration  // sum of the times for a whole cold batch
 	cache          *measure.Cache // what remained cached after the evictions
-	cold, warm     *measure.Recorder
+	cold           *measure.Recorder
 	disk           *measure.Recorder // the cold minus the warm latency
 	coldReads      activity.Counter
 }
@@ -199,7 +198,6 @@ func (r *checksumReader) recordPair(cold, warm []time.Duration) {
 	for i := range cold {
 		batchTime = max(batchTime, cold[i])
 		r.cold.Shard(0).Record(at, cold[i])
-		r.warm.Shard(0).Record(at, warm[i])
 		r.disk.Shard(0).Record(at, max(0, cold[i]-warm[i]))
 	}
 	r.totalBatchTime += batchTime
@@ -261,7 +259,6 @@ func (r *checksumReader) round(stats measure.SystemStats) measure.Round {
 	}
 	add(metrics.LastChecksum, r.cold)
 	add(metrics.LastChecksumDisk, r.disk)
-	add(metrics.LastChecksumWarm, r.warm)
 	if r.pairs > 0 {
 		meanBatchSeconds := r.totalBatchTime.Seconds() / float64(r.pairs)
 		round.Add(measure.Value(metrics.LastChecksumBatch, meanBatchSeconds))

@@ -23,9 +23,7 @@ const (
 	VoteWrite           Metric = "vote_write"
 	PeriodicSync        Metric = "periodic_sync"
 	LastChecksumDisk    Metric = "last_checksum_disk"
-	LastChecksumWarm    Metric = "last_checksum_warm"
 	LastChecksumBatch   Metric = "last_checksum_batch"
-	StoreLockWait       Metric = "store_lock_wait"
 	StateSize           Metric = "state_size"
 )
 
@@ -94,24 +92,18 @@ const (
 
 // A catch-up.
 const (
-	CatchupTime              Metric = "catchup_time"
-	CatchupMemory            Metric = "catchup_memory"
-	CatchupMissing           Metric = "catchup_missing"
-	CatchupErrors            Metric = "catchup_errors"
-	CatchupPublishAck        Metric = "catchup_publish_ack"
-	CatchupSpeed             Metric = "catchup_speed"
-	CatchupRoutePending      Metric = "catchup_route_pending"
-	CatchupReadAmplification Metric = "catchup_read_amplification"
-	CatchupLeadersLost       Metric = "catchup_leaders_lost"
-	CatchupDeliveryRate      Metric = "catchup_delivery_rate"
-	PublishAckBeforeCatchup  Metric = "publish_ack_before_catchup"
+	CatchupTime       Metric = "catchup_time"
+	CatchupMemory     Metric = "catchup_memory"
+	CatchupMissing    Metric = "catchup_missing"
+	CatchupErrors     Metric = "catchup_errors"
+	CatchupPublishAck Metric = "catchup_publish_ack"
+	CatchupSpeed      Metric = "catchup_speed"
 )
 
 // A running cluster, as its clients see it.
 const (
 	Delivery        Metric = "delivery"
 	Undelivered     Metric = "undelivered_percent"
-	ConsumerBacklog Metric = "consumer_backlog"
 	Disconnected    Metric = "disconnected"
 	ServerSilence   Metric = "server_silence"
 	RoundTrip       Metric = "round_trip"
@@ -207,7 +199,6 @@ var definitions = []Definition{
 	{FailedPublishes, "failed publishes", units.Count, 0, "publishes that were rejected, timed out or could not be sent"},
 	{LeadersLost, "leaders lost under load", units.Count, 0, "elections that storebench did not provoke"},
 	{Undelivered, "undelivered at the end, %", units.Count, 0, "deliveries that were still missing 2 s after the load"},
-	{ConsumerBacklog, "consumer backlog, max messages", units.Count, 0, "most deliveries that were due at one time"},
 	{ServerSilence, "time without contact", units.Seconds, PerServer | Elapsed,
 		"longest time in which a server answered no leader"},
 	{FsyncDelay, "fsync delay", units.Seconds, Histogram | PerServer, "erase minus the replicated_write before it"},
@@ -236,13 +227,7 @@ var definitions = []Definition{
 	{CatchupMissing, "messages missing after catch-up", units.Count, 0, "acknowledged messages, on the worst server"},
 	{CatchupErrors, "stalled or failed catch-ups", units.Count, 0, "log lines about a stalled, aborted or failed catch-up"},
 	{CatchupPublishAck, "publish ack during catch-up", units.Seconds, Histogram, "from the scheduled start"},
-	{PublishAckBeforeCatchup, "publish ack before catch-up", units.Seconds, Histogram, "the same with two servers"},
 	{CatchupSpeed, "catch-up throughput", units.BytesPerSecond, 0, "stream bytes that the server received"},
-	{CatchupRoutePending, "route backlog during catch-up", units.Bytes, 0, "most bytes that the leader had queued"},
-	{CatchupReadAmplification, "read amplification on the leader", units.Count, 0,
-		"bytes that the leader read, for consumers too, per byte that the server received"},
-	{CatchupLeadersLost, "leaders lost during catch-up", units.Count, 0, "elections that storebench did not provoke"},
-	{CatchupDeliveryRate, "delivery rate during catch-up", units.PerSecond, 0, "messages that all consumers received"},
 
 	{DemandDeviceIOPS, "demand: IOPS on the device", units.PerSecond, 0,
 		"the device's write requests, up to demand_process_iops; absent if the device is not visible or has other users"},
@@ -262,10 +247,8 @@ var definitions = []Definition{
 	{CrashRecoveryCached, "start-up after a crash, cached", units.Seconds, Elapsed, "the same for crash_recovery"},
 
 	{PeriodicSync, "periodic sync of a stream", units.Seconds, Histogram | Batch, "syncing the blocks of one stream"},
-	{StoreLockWait, "store lock wait", units.Seconds, Histogram, "of a reader that arrives with write_full_state_stall"},
 	{StateSize, "state file size", units.Bytes, 0, "of the largest index.db"},
 	{LastChecksumDisk, "lastChecksum disk time", units.Seconds, Histogram | Isolated, "cold minus warm latency"},
-	{LastChecksumWarm, "lastChecksum, cached", units.Seconds, Histogram | Isolated, "with a warm page cache"},
 	{LastChecksumBatch, "lastChecksum of all stores", units.Seconds, 0, "mean time until all concurrent cold reads finish"},
 	{Fdatasync, "fdatasync", units.Seconds, Histogram | Isolated, "after an append to a plain file, as in fio; only in bench"},
 	{FsyncCall, "fsync system call", units.Seconds, 0, "median of a few calls without their writes, to detect a no-op fsync"},

@@ -169,7 +169,7 @@ func (c *check) backlogOf(g *group) int64 {
 	return max(0, c.publisher.Deliveries(g.index)-g.delivered.Load())
 }
 
-// supervise reports progress and samples the backlog every second. It aborts the load if storage runs out, if
+// supervise reports progress every second. It aborts the load if storage runs out, if
 // a live account slows down, or, with FailFast, a while after the first failed request.
 func (c *check) supervise(ctx context.Context) {
 	var sinceFailure time.Duration
@@ -179,7 +179,6 @@ func (c *check) supervise(ctx context.Context) {
 		if !c.publisher.Clients[0].Conn().IsConnected() {
 			c.totals.disconnected += time.Second
 		}
-		c.totals.backlog = append(c.totals.backlog, float64(c.backlog()))
 		acks := c.totals.publishes.lap()
 		gets := c.totals.gets.lap()
 		failed := c.totals.publishes.firstError() != nil || c.totals.gets.firstError() != nil

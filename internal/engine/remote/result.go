@@ -104,7 +104,7 @@ func describeSteps(w workload.Workload, duration time.Duration) []results.Step {
 		latencies = append(latencies, metrics.Delivery)
 	}
 	totals := step(stepTotals, metrics.FailedPublishes, metrics.LeadersLost, metrics.Undelivered,
-		metrics.ConsumerBacklog, metrics.ServerSilence, metrics.FollowerLag, metrics.Disconnected)
+		metrics.ServerSilence, metrics.FollowerLag, metrics.Disconnected)
 	totals.Rounds = 1
 	totals.Seconds = duration.Seconds()
 	steps := []results.Step{
@@ -149,7 +149,7 @@ func (c *check) record() {
 		return
 	}
 	totalsRound := measure.Round{Step: stepTotals, Start: c.rounds.start.UTC(), Elapsed: c.run.Cluster.Seconds}
-	totalsRound.Add(c.peakBacklog(), measure.Value(metrics.Disconnected, c.totals.disconnected.Seconds()))
+	totalsRound.Add(measure.Value(metrics.Disconnected, c.totals.disconnected.Seconds()))
 	for _, g := range c.groups {
 		c.recordGroup(g, &totalsRound)
 	}
@@ -161,21 +161,6 @@ func (c *check) record() {
 	}
 	c.run.Rounds = append(c.run.Rounds, totalsRound)
 	slices.SortStableFunc(c.run.Rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
-}
-
-// peakBacklog returns the largest sample of the consumers' backlog. Its series has the sample of each second,
-// followed by the backlog that is left now.
-func (c *check) peakBacklog() measure.Measurement {
-	samples := c.totals.backlog
-	peak := 0.0
-	if len(samples) > 0 {
-		peak = slices.Max(samples)
-	}
-	backlog := measure.Value(metrics.ConsumerBacklog, peak)
-	backlog.Series = &measure.Series{
-		Interval: 1, Before: c.rounds.warmup.Seconds(), Values: append(samples, float64(c.backlog())),
-	}
-	return backlog
 }
 
 // recordGroup adds the latencies of a stream group to the run, and its counts to totalsRound.

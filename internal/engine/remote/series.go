@@ -114,9 +114,7 @@ type totals struct {
 	clientDelay     series
 	publishes, gets requests
 
-	// Only check.supervise writes these.
-	disconnected time.Duration
-	backlog      []float64 // one sample per second
+	disconnected time.Duration // only check.supervise writes this
 }
 
 // requests tracks the publishes or the gets of all groups, for check.supervise, which ends a lap every

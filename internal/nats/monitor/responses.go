@@ -23,7 +23,6 @@ type Varz struct {
 	MemoryLimit *int64  `json:"gomemlimit,omitempty"` // bytes, if set; since 2.10.28 and 2.11.2
 	CPU         float64 `json:"cpu"`                  // percent of one CPU
 	Processors  int     `json:"gomaxprocs"`
-	InBytes     int64   `json:"in_bytes"` // message bytes received since the start
 
 	JetStream struct {
 		Config *JetStreamConfig `json:"config,omitempty"` // nil if JetStream is disabled

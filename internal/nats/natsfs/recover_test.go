@@ -239,16 +239,16 @@ func TestConsumerState(t *testing.T) {
 	}
 }
 
-// WaitReadLock blocks only while the write lock is held.
-func TestWaitReadLock(t *testing.T) {
+// writeErr takes the store's read lock, so it blocks only while the write lock is held.
+func TestWriteErrTakesReadLock(t *testing.T) {
 	st := createStream(t, openServer(t, Options{}), StreamConfig{})
-	st.WaitReadLock()
+	_ = st.writeErr()
 	lock := st.layout.storeMutex(st.fs)
 	lock.Lock()
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		defer cancel()
-		st.WaitReadLock()
+		_ = st.writeErr()
 	}()
 	select {
 	case <-ctx.Done():

@@ -376,9 +376,6 @@ func (s *Store) State() StoreState {
 	}
 }
 
-// WaitReadLock acquires and releases the store's read lock, so it blocks as long as a reader would.
-func (s *Store) WaitReadLock() { _ = s.writeErr() }
-
 // Abandon closes the store without writing its state. Like a kill, it leaves all acknowledged
 // messages in the blocks and a stale index.db. Pending AsyncFlush writes are completed. If the
 // store belongs to a server, close the server afterwards.

@@ -97,20 +97,6 @@ func (n *Node) Stream(ctx context.Context, name string) (StreamState, error) {
 	return StreamState{}, nil
 }
 
-// PendingBytes returns the bytes queued on all routes from n to another server.
-func (n *Node) PendingBytes(ctx context.Context, to *Node) (bytes int64, err error) {
-	routes, err := query(ctx, n, (*monitor.Server).Routez)
-	if err != nil {
-		return 0, err
-	}
-	for _, r := range routes.Routes {
-		if r.Remote == to.Name {
-			bytes += r.Pending
-		}
-	}
-	return bytes, nil
-}
-
 // Memory is a server's memory usage in bytes.
 type Memory struct {
 	Resident int64

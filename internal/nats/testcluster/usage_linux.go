@@ -1,11 +1,7 @@
 package testcluster
 
 import (
-	"context"
-
 	"github.com/prometheus/procfs"
-
-	"storebench/internal/nats/monitor"
 )
 
 // PeakMemory returns the server's peak resident memory in bytes, or 0 if unknown.
@@ -34,20 +30,6 @@ func (n *Node) WrittenBytes() int64 {
 		return 0
 	}
 	return int64(io.WriteBytes)
-}
-
-// ReadBytes returns the bytes that the server has read from files, page cache included, or 0 if unknown.
-// They are estimated as rchar in /proc/PID/io minus the message bytes received, so they include protocol overhead.
-func (n *Node) ReadBytes(ctx context.Context) int64 {
-	io, err := readProc(n, procfs.Proc.IO)
-	if err != nil {
-		return 0
-	}
-	server, err := query(ctx, n, (*monitor.Server).Varz)
-	if err != nil {
-		return 0
-	}
-	return int64(io.RChar) - server.InBytes
 }
 
 // stopped reports whether the server is stopped by a signal.

@@ -2,8 +2,6 @@
 
 package testcluster
 
-import "context"
-
 // Resource usage is only available on Linux.
 
 func (n *Node) PeakMemory() int64 { return 0 }
@@ -11,7 +9,5 @@ func (n *Node) PeakMemory() int64 { return 0 }
 func (n *Node) Memory() Memory { return Memory{} }
 
 func (n *Node) WrittenBytes() int64 { return 0 }
-
-func (n *Node) ReadBytes(context.Context) int64 { return 0 }
 
 func (n *Node) stopped() bool { return false }
