@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"storebench/internal/metrics"
@@ -56,14 +57,29 @@ func capacityOf(
 		c.Value = recent
 	}
 
+	// A limit of the load generator matters only in the rounds that determine Value, or rank below those. A faster
+	// round could be faster still without changing Value.
+	highestCounted := lowestFrom(rates, c.Value)
 	for i, r := range c.Readings {
 		generatorLimited := r.AtLeast || r.System.CPULimited()
-		affectsValue := rates[i] <= c.Value // a round above Value could be faster still without changing it
+		affectsValue := rates[i] <= highestCounted
 		if generatorLimited && affectsValue {
 			c.AtLeast = true
 		}
 	}
 	return c
+}
+
+// lowestFrom returns the lowest of rates that is at least floor. If floor is the median of an even number of
+// rates, that is the higher of the two in the middle.
+func lowestFrom(rates []float64, floor float64) float64 {
+	lowest := math.Inf(1)
+	for _, rate := range rates {
+		if rate >= floor {
+			lowest = min(lowest, rate)
+		}
+	}
+	return lowest
 }
 
 // withoutStalls drops the readings whose round overlaps an I/O stall, because such a round measures the stall

@@ -3,6 +3,8 @@ package evaluate
 import (
 	"slices"
 
+	"github.com/montanaflynn/stats"
+
 	"storebench/internal/metrics"
 	"storebench/results"
 	"storebench/results/cause"
@@ -51,7 +53,6 @@ func summarizeStalls(periods []measure.StallPeriod) Stalls {
 		}
 	}
 	// A stall that was not observed lengthens a gap, so the lower median is the better estimate.
-	slices.Sort(gaps)
-	lowerMedianGap := gaps[(len(gaps)-1)/2]
+	lowerMedianGap, _ := stats.PercentileNearestRank(gaps, 50) // it fails only without gaps
 	return Stalls{Count: len(periods), Length: measure.Median(lengths), Period: lowerMedianGap}
 }

@@ -98,13 +98,8 @@ func (readings Readings) Values() (values []float64) {
 	return values
 }
 
-// Median returns the upper median of the single values, or 0 if there are none.
-func (readings Readings) Median() float64 {
-	if values := readings.Values(); len(values) > 0 {
-		return Median(values)
-	}
-	return 0
-}
+// Median returns the median of the single values, or 0 if there are none.
+func (readings Readings) Median() float64 { return Median(readings.Values()) }
 
 // Peak returns the reading with the largest single value. ok is false if none has a value.
 func (readings Readings) Peak() (peak Reading, ok bool) {

@@ -144,8 +144,15 @@ func Mean(values []float64) float64 {
 	return mean
 }
 
-// Median returns the upper median of a non-empty slice.
-func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+// Median returns the median of values, or 0 if there are none. The median of an even number of values is the
+// mean of the two in the middle.
+func Median(values []float64) float64 {
+	median, err := stats.Median(values)
+	if err != nil {
+		return 0
+	}
+	return median
+}
 
 // Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
 func Finite(x float64) *float64 {

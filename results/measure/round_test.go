@@ -127,3 +127,19 @@ func TestReadingsOfOneRound(t *testing.T) {
 		t.Errorf("%d rounds of %v s with the log %q, want 2 of 4 s with one line", n, elapsed, log)
 	}
 }
+
+func TestMedian(t *testing.T) {
+	for _, tt := range []struct {
+		values []float64
+		want   float64
+	}{
+		{[]float64{7}, 7},
+		{[]float64{9, 1, 4}, 4},
+		{[]float64{3000, 1000}, 2000},
+		{[]float64{100, 4, 1, 2}, 3},
+	} {
+		if got := Median(tt.values); got != tt.want {
+			t.Errorf("Median(%v) = %v, want %v", tt.values, got, tt.want)
+		}
+	}
+}

@@ -39,7 +39,8 @@ func (g *liveGuard) observe(seconds float64) bool {
 	return median > 2*g.baseline && median > g.baseline+canarySlack
 }
 
-// median returns the median of the window in seconds.
+// median returns the median of the window in seconds. Of the two middle values it takes the higher, so that the
+// run stops as soon as half of the fsyncs are slow.
 func (g *liveGuard) median() float64 {
 	sorted := slices.Sorted(slices.Values(g.window))
 	return sorted[len(sorted)/2]
