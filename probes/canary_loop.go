@@ -142,7 +142,7 @@ func (h *CanaryHandle) madeProgress(step *Info, now deviceSample) bool {
 
 // progressTimeout returns how long the volume may go without progress during a step before the canary writes.
 func progressTimeout(step *Info, now deviceSample) time.Duration {
-	mayBeInLargeSync := now.inFlight && !step.SmallSyncs
+	mayBeInLargeSync := now.inFlight && !step.BoundedSyncs
 	if step.MeasuresDemand || mayBeInLargeSync {
 		return stallThreshold
 	}

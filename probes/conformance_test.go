@@ -286,7 +286,7 @@ func checkReading(t *testing.T, r measure.Reading) {
 	if histogram := r.Metric.Is(metrics.Histogram); (r.Latency != nil) != histogram || (r.Value != nil) == histogram {
 		t.Errorf("%s: latency %v, value %v; is a histogram: %v", r.Metric, r.Latency, r.Value, histogram)
 	}
-	if r.Value != nil && measure.Finite(*r.Value) == nil {
+	if r.Value != nil && !measure.IsFinite(*r.Value) {
 		t.Errorf("%s = %v, want a finite value", r.Metric, *r.Value)
 	}
 	if r.Start.IsZero() || r.Elapsed <= 0 {

@@ -21,11 +21,11 @@ type DirSync struct{}
 // Info implements Probe.
 func (*DirSync) Info() Info {
 	return Info{
-		Metrics:     []metrics.Metric{metrics.DirSync},
-		Footprint:   Footprint{Bytes: 2 * fileBlockBytes, Files: 2}, // the directory and its file
-		Overhead:    grace,
-		SmallSyncs:  true,
-		NeedsCanary: true,
+		Metrics:      []metrics.Metric{metrics.DirSync},
+		Footprint:    Footprint{Bytes: 2 * fileBlockBytes, Files: 2}, // the directory and its file
+		Overhead:     grace,
+		BoundedSyncs: true,
+		NeedsCanary:  true,
 	}
 }
 

@@ -31,10 +31,10 @@ func syncedWritesInfo(size units.Size, concurrency int) Info {
 	oneModerateWrite := oneWriter && size <= sequentialSyncBytes
 	fewSmallWrites := smallWrites && concurrency <= maxCanaryQueueOps
 	return Info{
-		Overhead:    grace,
-		ParallelIO:  concurrency,
-		SmallSyncs:  smallWrites || oneModerateWrite,
-		NeedsCanary: fewSmallWrites || oneWriter,
+		Overhead:     grace,
+		ParallelIO:   concurrency,
+		BoundedSyncs: smallWrites || oneModerateWrite,
+		NeedsCanary:  fewSmallWrites || oneWriter,
 	}
 }
 

@@ -81,7 +81,7 @@ func (p *WriteFullState) Info() Info {
 	info.Metrics = []metrics.Metric{metrics.WriteFullState, metrics.StateSize}
 	info.Footprint.Bytes += totalSubjects * stateBytesPerSubject
 	info.Memory = totalSubjects * memoryPerSubject
-	info.SmallSyncs = limited.Streams <= maxCanaryQueueOps && totalSubjects <= maxStateSubjects
+	info.BoundedSyncs = limited.Streams <= maxCanaryQueueOps && totalSubjects <= maxStateSubjects
 	return info
 }
 

@@ -50,8 +50,8 @@ func (p *LastChecksum) Info() Info {
 		Memory:    2 * stored, // the cold and the warm read
 		Overhead:  2*grace + closeTimeout + prefillTime(stored),
 
-		SmallSyncs:  stored <= sequentialSyncBytes,
-		NeedsCanary: p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
+		BoundedSyncs: stored <= sequentialSyncBytes,
+		NeedsCanary:  p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
 	}
 }
 

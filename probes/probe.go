@@ -58,9 +58,9 @@ type Info struct {
 	// MeasuresDemand is set if the round counts the device's requests. The canary then adds at most
 	// one write per second.
 	MeasuresDemand bool
-	// SmallSyncs is set if each fsync covers at most 5 MB, or 0.2 s at 25 MB/s. A device that
+	// BoundedSyncs is set if each fsync covers at most 5 MB, or 0.2 s at 25 MB/s. A device that
 	// completes nothing for that long is then stalled.
-	SmallSyncs bool
+	BoundedSyncs bool
 	// RateLimited is set if the load is light enough to run on a volume with live data.
 	RateLimited bool
 

@@ -59,10 +59,10 @@ func (p *Throughput) Info() Info {
 			metrics.WriteThroughput, metrics.ReadThroughput, metrics.ThroughputShare, metrics.SequentialFsync,
 			metrics.TotalThroughputShare, metrics.WarmupWait,
 		},
-		Footprint:   Footprint{Bytes: files * sequentialSyncBytes, Files: files},
-		Overhead:    3 * grace,
-		SmallSyncs:  true,
-		NeedsCanary: true,
+		Footprint:    Footprint{Bytes: files * sequentialSyncBytes, Files: files},
+		Overhead:     3 * grace,
+		BoundedSyncs: true,
+		NeedsCanary:  true,
 	}
 }
 

@@ -25,9 +25,9 @@ func (p *VoteWrite) Info() Info {
 		Footprint: raftGroupFootprint(int64(p.Concurrency)),
 		Overhead:  grace + time.Duration(p.Concurrency)*raftGroupSetupTime,
 
-		ParallelIO:  parallel,
-		SmallSyncs:  true,
-		NeedsCanary: parallel <= maxCanaryQueueOps,
+		ParallelIO:   parallel,
+		BoundedSyncs: true,
+		NeedsCanary:  parallel <= maxCanaryQueueOps,
 	}
 }
 

@@ -36,10 +36,10 @@ const iopsSaturatedCPUs = 0.5
 // Info implements Probe.
 func (*WriteIOPS) Info() Info {
 	return Info{
-		Metrics:    []metrics.Metric{metrics.WriteIOPS, metrics.IOPSShare, metrics.DirectWrite},
-		Footprint:  Footprint{Bytes: directFileSize, Files: 1},
-		Overhead:   2*grace + prefillTime(directFileSize),
-		SmallSyncs: true,
+		Metrics:      []metrics.Metric{metrics.WriteIOPS, metrics.IOPSShare, metrics.DirectWrite},
+		Footprint:    Footprint{Bytes: directFileSize, Files: 1},
+		Overhead:     2*grace + prefillTime(directFileSize),
+		BoundedSyncs: true,
 		// A stall barely lowers the IOPS of the median round, so the canary has to detect it. While
 		// writes complete, NoteProgress keeps the canary out of the queue.
 		NeedsCanary: true,

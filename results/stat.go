@@ -10,7 +10,7 @@ import (
 // value is NaN if there were operations, but none has a known latency.
 func StatOf(s profiles.Stat, r measure.Reading) (value float64, ok bool) {
 	if s.Name == profiles.StatValue {
-		if r.Value == nil || measure.Finite(*r.Value) == nil {
+		if r.Value == nil || !measure.IsFinite(*r.Value) {
 			return 0, false
 		}
 		return *r.Value, true

@@ -87,7 +87,7 @@ func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBou
 // newRow summarizes the rounds of a cell. It ignores the rounds without operations.
 func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	readings := rounds.Readings(cell.Metric)
-	row := Row{Cell: cell, Latency: readings.Percentiles(), Mean: measure.Finite(readings.Merged().Mean())}
+	row := Row{Cell: cell, Latency: readings.Percentiles(), Mean: measure.FiniteOrNil(readings.Merged().Mean())}
 	var active measure.Rounds
 	for _, r := range rounds {
 		latencies := measure.Rounds{r}.Readings(cell.Metric).Merged() // of all stream groups
@@ -95,14 +95,14 @@ func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 			continue
 		}
 		active = append(active, r)
-		if rate := roundRate(cell, r, latencies); measure.Finite(rate) != nil {
+		if rate := roundRate(cell, r, latencies); measure.IsFinite(rate) {
 			row.Rates = append(row.Rates, rate)
 		}
 		if latencies.Count() > 0 {
 			row.means = append(row.means, latencies.Mean())
 		}
 	}
-	row.Rate = measure.Finite(measure.Mean(row.Rates))
+	row.Rate = measure.FiniteOrNil(measure.Mean(row.Rates))
 	row.SemaphoreWait = semaphoreWait(active, float64(row.Latency.Count))
 	row.CPUShare = cpuShare(active, cell.Concurrency, host)
 	return row
@@ -147,7 +147,7 @@ func cpuShare(rounds measure.Rounds, concurrency int, host system.Host) *float64
 	if concurrency > 0 { // an operation keeps at most one CPU busy
 		usable = min(usable, float64(concurrency))
 	}
-	return measure.Finite(min(1, measure.Mean(busy)/usable))
+	return measure.FiniteOrNil(min(1, measure.Mean(busy)/usable))
 }
 
 // semaphorePairs returns the measured rows with the smallest and the largest semaphore, for each combination

@@ -124,7 +124,7 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		if uses == nil {
 			continue
 		}
-		if share := evaluate.TotalShare(uses); measure.Finite(share) != nil {
+		if share := evaluate.TotalShare(uses); measure.IsFinite(share) {
 			t.Shares[metric] = share
 			t.Used = max(t.Used, share/failingShare(t.Run.Thresholds, metric))
 		}

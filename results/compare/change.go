@@ -32,12 +32,12 @@ func newChange(base, changed *series) results.Change {
 		ID: base.id, Name: base.name, Unit: base.unit, Base: base.summary(), New: changed.summary(),
 		Outcome: results.WithinNoise,
 	}
-	c.Ratio = measure.Finite(c.New.Median / c.Base.Median)
+	c.Ratio = measure.FiniteOrNil(c.New.Median / c.Base.Median)
 	noise := math.Exp(measure.DifferenceMargin(base.logSamples(), changed.logSamples()))
 	if min(c.Base.Runs, c.New.Runs) < minRuns {
 		noise = max(noise, runNoise)
 	}
-	if measure.Finite(noise) == nil {
+	if !measure.IsFinite(noise) {
 		c.Outcome = results.NoiseUnknown
 		return c
 	}

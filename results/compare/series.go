@@ -136,7 +136,7 @@ func seriesOfRun(run *results.Run) (list []*series) {
 func newSeries(m metric, readings measure.Readings) *series {
 	var values []float64
 	for _, r := range readings {
-		if x, ok := results.StatOf(m.stat, r); ok && measure.Finite(x) != nil {
+		if x, ok := results.StatOf(m.stat, r); ok && measure.IsFinite(x) {
 			values = append(values, x)
 		}
 	}

@@ -170,14 +170,14 @@ func metricHeadroom(run *results.Run, resource metrics.Metric, findings []Findin
 			h.Unit = t.BaseUnit()
 			h.AtLeast = f.ValueKind != Exact
 		}
-		canFail := t.Level == profiles.LevelFail && measure.Finite(ratio) != nil
+		canFail := t.Level == profiles.LevelFail && measure.IsFinite(ratio)
 		lowestSoFar := h.Limit == 0 || ratio < h.Limit
 		if canFail && lowestSoFar {
 			h.Limit = ratio
 		}
 		h.Status = max(h.Status, f.Outcome.Status())
 	}
-	return h, measure.Finite(h.Ratio) != nil
+	return h, measure.IsFinite(h.Ratio)
 }
 
 // limitsGrowth reports whether the finding of a threshold shows how far the workload can grow on the volume.

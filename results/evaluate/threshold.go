@@ -180,7 +180,7 @@ func (c *check) collectValues() {
 
 // compareValue records value, and sets the outcome to Passed or Failed. NaN is a miss.
 func (c *check) compareValue(value float64) {
-	c.Value = measure.Finite(value)
+	c.Value = measure.FiniteOrNil(value)
 	if !math.IsNaN(value) && c.Threshold.Passes(value) {
 		c.Outcome = Passed
 	} else {

@@ -25,13 +25,13 @@ func (readings Readings) Percentiles() Percentiles {
 			return nil
 		}
 		value, _ := d.QuantileOfAll(q)
-		return Finite(value)
+		return FiniteOrNil(value)
 	}
 	p.P50 = quantile(0.5)
 	p.P99 = quantile(0.99)
 	p.P999 = quantile(0.999)
 	if p.Count > 0 {
-		p.Max = Finite(d.WithCensored().Max())
+		p.Max = FiniteOrNil(d.WithCensored().Max())
 	}
 	return p
 }

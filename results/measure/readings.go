@@ -91,7 +91,7 @@ func (readings Readings) Merged() *Distribution {
 // Values returns the finite single values.
 func (readings Readings) Values() (values []float64) {
 	for _, r := range readings {
-		if r.Value != nil && Finite(*r.Value) != nil {
+		if r.Value != nil && IsFinite(*r.Value) {
 			values = append(values, *r.Value)
 		}
 	}

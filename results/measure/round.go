@@ -154,9 +154,12 @@ func Median(values []float64) float64 {
 	return median
 }
 
-// Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
-func Finite(x float64) *float64 {
-	if math.IsNaN(x) || math.IsInf(x, 0) {
+// IsFinite reports whether x is neither NaN nor infinite.
+func IsFinite(x float64) bool { return !math.IsNaN(x) && !math.IsInf(x, 0) }
+
+// FiniteOrNil returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
+func FiniteOrNil(x float64) *float64 {
+	if !IsFinite(x) {
 		return nil
 	}
 	return &x

@@ -92,11 +92,11 @@ const (
 func (s *series) add(x, y float64) {
 	x = roundForJSON(x, xDigits)
 	ascends := len(s.X) == 0 || x > s.X[len(s.X)-1]
-	if measure.Finite(x) == nil || !ascends {
+	if !measure.IsFinite(x) || !ascends {
 		return
 	}
 	s.X = append(s.X, x)
-	s.Y = append(s.Y, measure.Finite(roundForJSON(y, yDigits)))
+	s.Y = append(s.Y, measure.FiniteOrNil(roundForJSON(y, yDigits)))
 }
 
 // endLine keeps the next point from being connected to the last one.
@@ -117,7 +117,7 @@ func roundForJSON(x float64, digits int) float64 {
 
 // canShow reports whether the y axis has a position for a value. A logarithmic axis has only positive values.
 func (c *chart) canShow(y float64) bool {
-	if measure.Finite(y) == nil {
+	if !measure.IsFinite(y) {
 		return false
 	}
 	return y > 0 || !c.Log

@@ -37,7 +37,7 @@ func csvRecord(row capacity.Row) []string {
 		return strconv.Itoa(n)
 	}
 	scaled := func(x *float64, factor float64) string {
-		if x == nil || measure.Finite(*x) == nil {
+		if x == nil || !measure.IsFinite(*x) {
 			return ""
 		}
 		return strconv.FormatFloat(*x*factor, 'f', 4, 64)

@@ -82,7 +82,7 @@ func formatValue(x float64, unit units.Unit) string {
 // formatMetric formats a value of m with its unit. Unlike formatValue, it shows the elapsed time of an event,
 // such as a start-up, in seconds.
 func formatMetric(m metrics.Metric, x float64, unit units.Unit) string {
-	if unit == units.Seconds && m.Is(metrics.Elapsed) && measure.Finite(x) != nil {
+	if unit == units.Seconds && m.Is(metrics.Elapsed) && measure.IsFinite(x) {
 		return formatTime(x) + " s"
 	}
 	return formatValue(x, unit)

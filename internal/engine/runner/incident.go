@@ -15,10 +15,10 @@ import (
 // stopOutOfTime stops a step, and records an incident if it had too few rounds. In a soak, one round is enough.
 func (r *session) stopOutOfTime(s *step) {
 	s.stopped = true
-	soaked := r.Soak && s.started > 0
-	if s.started < s.Rounds && !soaked {
-		r.addIncident(results.OutOfTime, s.Name, s.started+1,
-			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.started, s.Rounds, r.TimeLimit))
+	soaked := r.Soak && s.roundsStarted > 0
+	if s.roundsStarted < s.Rounds && !soaked {
+		r.addIncident(results.OutOfTime, s.Name, s.roundsStarted+1,
+			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.roundsStarted, s.Rounds, r.TimeLimit))
 	}
 }
 
@@ -29,7 +29,7 @@ func (r *session) recordAbort(s *step, cause error) {
 		return
 	}
 	s.stopped = true
-	r.addIncident(results.Aborted, s.Name, s.started, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
+	r.addIncident(results.Aborted, s.Name, s.roundsStarted, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
 }
 
 // recordFailure records the error of a round, and stops the step or halts the run.
@@ -37,27 +37,27 @@ func (r *session) recordFailure(ctx context.Context, s *step, err error) {
 	workerErr, fromWorker := errors.AsType[*worker.Error](err)
 	switch {
 	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errCPUContention):
-		r.halt(s.Name, s.started, err)
+		r.halt(s.Name, s.roundsStarted, err)
 	case errors.Is(err, errFormationTimeLimit):
-		s.started-- // the round had no chance, so it does not count
+		s.roundsStarted-- // the round had no chance, so it does not count
 		r.stopOutOfTime(s)
 	case errors.Is(err, errTimeLimit):
 		r.recordAbort(s, err)
 	case errors.Is(err, probes.ErrAborted):
 		r.recordAbort(s, errors.New("writes were still in flight at the end of the round"))
 	case ctx.Err() != nil:
-		r.halt(s.Name, s.started, context.Cause(ctx))
+		r.halt(s.Name, s.roundsStarted, context.Cause(ctx))
 	case errors.Is(err, errOutOfMemory):
 		s.stopped = true
-		r.addIncident(results.OutOfMemory, s.Name, s.started, err)
+		r.addIncident(results.OutOfMemory, s.Name, s.roundsStarted, err)
 	case fromWorker && workerErr.Kind == worker.KindVolume:
 		s.stopped = true
-		r.addIncident(results.VolumeError, s.Name, s.started, workerErr)
+		r.addIncident(results.VolumeError, s.Name, s.roundsStarted, workerErr)
 	case fromWorker && workerErr.Kind == worker.KindSpace:
-		r.halt(s.Name, s.started, fmt.Errorf("%w: %s", errFull, workerErr.Text))
+		r.halt(s.Name, s.roundsStarted, fmt.Errorf("%w: %s", errFull, workerErr.Text))
 	default:
 		s.stopped = true
-		r.addIncident(results.ToolError, s.Name, s.started, err)
+		r.addIncident(results.ToolError, s.Name, s.roundsStarted, err)
 	}
 }
 

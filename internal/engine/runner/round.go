@@ -31,7 +31,7 @@ const formationTimeout = 20 * time.Second
 // step is stopped, or time has run out. A failure becomes an incident in the result.
 func (r *session) round(ctx context.Context, s *step) bool {
 	if r.halted == nil && ctx.Err() != nil {
-		r.halt(s.Name, s.started, context.Cause(ctx))
+		r.halt(s.Name, s.roundsStarted, context.Cause(ctx))
 	}
 	if r.halted != nil || s.stopped {
 		return false
@@ -42,8 +42,8 @@ func (r *session) round(ctx context.Context, s *step) bool {
 		r.stopOutOfTime(s)
 		return false
 	}
-	s.started++
-	p := Progress{Step: s.Name, Round: s.started, Rounds: max(s.started, s.Rounds)}
+	s.roundsStarted++
+	p := Progress{Step: s.Name, Round: s.roundsStarted, Rounds: max(s.roundsStarted, s.Rounds)}
 	r.progress(p)
 	start := time.Now()
 	err := r.execute(ctx, s)

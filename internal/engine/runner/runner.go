@@ -232,7 +232,7 @@ func (r *session) timeLeft(p Progress) time.Duration {
 		if s.stopped {
 			continue
 		}
-		rounds := max(0, s.Rounds-s.started)
+		rounds := max(0, s.Rounds-s.roundsStarted)
 		startsRound := s.Name == p.Step && p.Round > 0 && !p.Done
 		if startsRound {
 			rounds++

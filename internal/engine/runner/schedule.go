@@ -38,7 +38,7 @@ func (r *session) schedule(ctx context.Context) {
 			if r.confirmFailure(ctx) {
 				return
 			}
-			if s.started >= s.Rounds && !r.Soak { // confirmFailure has run this step's remaining rounds
+			if s.roundsStarted >= s.Rounds && !r.Soak { // confirmFailure has run this step's remaining rounds
 				continue
 			}
 			ran := r.round(ctx, s)
@@ -55,7 +55,7 @@ func (r *session) schedule(ctx context.Context) {
 // isDue reports whether s has had a smaller share of its rounds than set is of plannedSets. A run that ends
 // early thus leaves every step with at least its proportional share of rounds.
 func (s *step) isDue(set, plannedSets int) bool {
-	return s.started*plannedSets < s.Rounds*set
+	return s.roundsStarted*plannedSets < s.Rounds*set
 }
 
 // confirmFailure reports whether the run has certainly failed. While Runner.Failed only suspects a step,
@@ -69,7 +69,7 @@ func (r *session) confirmFailure(ctx context.Context) bool {
 		if certain {
 			return true
 		}
-		i := slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == suspect && s.started < s.Rounds })
+		i := slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == suspect && s.roundsStarted < s.Rounds })
 		if i < 0 {
 			return false
 		}

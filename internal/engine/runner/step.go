@@ -68,10 +68,10 @@ func PlannedTime(steps []Step) (total, measuring time.Duration) {
 // step is a Step with the state of its rounds.
 type step struct {
 	Step
-	started      int           // the number of rounds started
-	maxRoundTime time.Duration // the duration of its longest round, including setup
-	stopped      bool          // no more rounds: it was aborted, failed, or ran out of time
-	peakMemory   int64         // the peak RSS of its workers, in bytes
+	roundsStarted int
+	maxRoundTime  time.Duration // the duration of its longest round, including setup
+	stopped       bool          // no more rounds: it was aborted, failed, or ran out of time
+	peakMemory    int64         // the peak RSS of its workers, in bytes
 }
 
 func newSteps(steps []Step) (all []*step) {
