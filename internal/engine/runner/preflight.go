@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/sys/volume"
@@ -90,35 +88,6 @@ func (t *target) sameFileSystem(other *target) bool {
 	number := t.Facts.Device.Number // btrfs subvolumes differ in ID but not in device number
 	sameDevice := number != "" && number == other.Facts.Device.Number
 	return t.ID.SameFileSystem(other.ID) || sameDevice
-}
-
-// checkLiveData refuses to load a file system that has a live JetStream store.
-func (r *session) checkLiveData(search volume.StoreSearch) error {
-	if len(search.Stores) == 0 {
-		if search.HiddenServer {
-			r.warn("another user runs a nats-server on this machine: if its store is on this volume, " +
-				"this run slows it down (only root can see where it is)")
-		}
-		return nil
-	}
-	var stores []string
-	for _, s := range search.Stores {
-		stores = append(stores, fmt.Sprintf("%s (%s)", s.Path, s.Reason))
-	}
-	const maxNamed = 3
-	named := stores[:min(maxNamed, len(stores))]
-	where := strings.Join(named, "; ")
-	certain := slices.ContainsFunc(search.Stores, func(s volume.LiveStore) bool { return !s.Suspected })
-	if !r.AllowLive && !certain {
-		return fmt.Errorf("another user's nats-server may store on this volume: %s. A full run would slow it down; "+
-			"rerun as root, which can see its store, or use check --allow-live for only rate-limited steps", where)
-	}
-	if !r.AllowLive {
-		return fmt.Errorf("found JetStream data on the same volume: %s. A full run would slow that server down; "+
-			"measure an empty volume of the same kind, or use check --allow-live for only rate-limited steps", where)
-	}
-	r.warn("running alongside live JetStream data: %s", where)
-	return nil
 }
 
 // removeLeftovers removes the scratch directories of this user's dead runs from t.
