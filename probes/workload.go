@@ -51,7 +51,7 @@ const maxLiveRate = 10_000
 
 // lightEnoughForLiveData reports whether the workload may run beside a live server.
 func (p *Workload) lightEnoughForLiveData() bool {
-	w := p.running()
+	w := p.scaledWorkload()
 	var writesPerSecond, bytesPerSecond float64
 	for _, g := range w.Streams {
 		writesPerSecond += stateWriteRate(g) + g.EraseRate
@@ -62,10 +62,11 @@ func (p *Workload) lightEnoughForLiveData() bool {
 		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadThroughput())
 	}
 	bytesPerSecond += p.Workload.RandomReadThroughput() * p.share()
+	kvPrefillBytes := workload.Sum(w, keyBytes)
 	return w.Rate()+w.GetRate() <= maxLiveRate &&
 		bytesPerSecond <= maxLiveBytesPerSecond &&
 		writesPerSecond <= maxLiveWritesPerSecond &&
-		workload.Sum(w, keyBytes) <= maxCanaryQueueBytes
+		kvPrefillBytes <= maxCanaryQueueBytes
 }
 
 // Run implements Probe. It returns a round for the load, after a round for the block loads if the workload
@@ -134,8 +135,8 @@ func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, e *emulator)
 				return err
 			}
 			measured = append(measured,
-				measure.Value(metrics.BlockLoad, cold).Of(g.subject),
-				measure.Value(metrics.BlockLoadCached, cached).Of(g.subject))
+				measure.Value(metrics.BlockLoad, cold).Of(g.label),
+				measure.Value(metrics.BlockLoadCached, cached).Of(g.label))
 		}
 		return nil
 	})

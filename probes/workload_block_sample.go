@@ -43,9 +43,12 @@ func newBlockSampleSpec(g workload.StreamGroup, blockBytes, coldBytes int64) blo
 	}
 }
 
+// needed reports whether the group has random reads, and so needs a sample.
+func (s blockSampleSpec) needed() bool { return s.blockBytes != 0 }
+
 // footprint returns the space for the cold and cached blocks, and for the block with the last message.
 func (s blockSampleSpec) footprint() Footprint {
-	if s.blockBytes == 0 {
+	if !s.needed() {
 		return Footprint{}
 	}
 	const (

@@ -127,7 +127,7 @@ func (c *emulatedConsumer) nextOldMessage(reader *natsfs.Reader, start uint64) (
 	due := c.nextOldMessageDue()
 	position := reader.Position()
 	if time.Now().Before(due) {
-		return 0, due, nil
+		return 0, due, nil // no message is due yet
 	}
 	if c.replays() {
 		// A replay must not catch up with the cached messages. Whenever it has gained its span on the
@@ -141,7 +141,8 @@ func (c *emulatedConsumer) nextOldMessage(reader *natsfs.Reader, start uint64) (
 	}
 	seq, _, err := reader.Next()
 	c.passed.Add(int64(reader.Position() - position))
-	if seq == 0 && c.replays() { // the stream is shorter than the span, so the replay starts over
+	atEnd := seq == 0
+	if atEnd && c.replays() { // the stream is shorter than the span, so the replay starts over
 		reader.Seek(s.store.State().FirstSeq)
 		c.notify()
 	}
@@ -232,7 +233,7 @@ func (c *emulatedConsumer) readDeliveries(next nextMessageFunc, delivered uint64
 		if err != nil {
 			return nil, err
 		}
-		if seq == 0 {
+		if seq == 0 { // no message is available
 			break
 		}
 		delivered++

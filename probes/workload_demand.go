@@ -56,8 +56,8 @@ type ioCounts struct {
 	randomReadBytes float64 // of the cold blocks that gets and puts loaded
 }
 
-// demandMeter measures the I/O of a workloadRound. It caps each value at what this process can have caused,
-// so that the I/O of other programs is not counted.
+// demandMeter measures the demand of a workloadRound: the IOPS and throughput that its load needs. It caps
+// each value at what this process can have caused, so that the I/O of other programs is not counted.
 type demandMeter struct {
 	round         *workloadRound
 	device        *sampling.Sampler
@@ -111,7 +111,8 @@ func (m *demandMeter) sample(now time.Time) {
 		counts.addGroup(m.round.workload.Server, g)
 	}
 	// On some file systems, such as FUSE, the kernel misses the writes. The emulator's counts replace them.
-	if float64(dirtied) < counts.streamBytes/2 {
+	kernelMissesWrites := float64(dirtied) < counts.streamBytes/2
+	if kernelMissesWrites {
 		smallWrites := counts.stateWrites + counts.fsyncs
 		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + smallWrites*smallWriteBytes
 	}
@@ -187,7 +188,8 @@ func (m *demandMeter) measurements() []measure.Measurement {
 // ended the round with a lasting backlog.
 func (m *demandMeter) shortfall(total ioCounts) float64 {
 	for _, backlog := range m.round.backlogs {
-		if backlog.final() > sampleInterval.Seconds() {
+		fellBehind := backlog.final() > sampleInterval.Seconds()
+		if fellBehind {
 			scheduled := m.round.workload.Rate() * total.seconds
 			return max(1, scheduled/total.messages)
 		}
@@ -259,21 +261,25 @@ func (m *demandMeter) estimateWrites(total ioCounts, shortfall float64) writeEst
 	}
 }
 
-// dataBytes returns the bytes of file data that reach the volume.
+// dataBytes estimates the bytes of file data that reach the volume. It starts from the bytes that the process
+// dirtied, and subtracts the Raft entries that a snapshot will delete before the kernel writes them back.
 func (m *demandMeter) dataBytes(total ioCounts) float64 {
 	bytes := total.dirtiedBytes
-	// The entries that a Raft log holds at the end of the round count as dirtied, since the log started
-	// empty. They never reach the volume if the next snapshot deletes them before their writeback.
 	for _, s := range m.round.streams {
-		if s.log.raft == nil || m.round.workload.Server.LogReachesDisk(s.Group) {
+		if !s.log.replicated() || m.round.workload.Server.LogReachesDisk(s.Group) {
 			continue
 		}
+		// dirtiedBytes already excludes the entries that were deleted during the round. The log started empty,
+		// so the entries that it still holds are all included.
 		stats := s.log.raft.Stats()
-		bytes -= float64(stats.Bytes - stats.Compacted)
+		stillInLog := stats.Bytes - stats.Compacted
+		bytes -= float64(stillInLog)
 	}
-	// The small writes count for at least half a file system block each.
+	// Whatever was subtracted, the state writes and fsyncs reach the volume. The estimate therefore has a
+	// floor, which assumes half a file system block for each of them.
 	smallWrites := total.stateWrites + total.fsyncs
-	return max(bytes, smallWrites*smallWriteBytes/2)
+	minBytes := smallWrites * smallWriteBytes / 2
+	return max(bytes, minBytes)
 }
 
 // deviceCountsOnlyUs reports whether the device has statistics, and wrote little more than this process can
@@ -285,7 +291,8 @@ func (m *demandMeter) deviceCountsOnlyUs(total ioCounts, own writeEstimate) bool
 	}
 	writeLimit := foreignWriteFactor * (own.maxWrites + dirtyBytes/workload.RequestSize)
 	byteLimit := foreignWriteFactor * (own.maxBytes + dirtyBytes)
-	return total.deviceWrites > 0 && total.deviceWrites <= writeLimit && total.deviceBytes <= byteLimit
+	hasDeviceStats := total.deviceWrites > 0
+	return hasDeviceStats && total.deviceWrites <= writeLimit && total.deviceBytes <= byteLimit
 }
 
 // sequentialReadBytes returns the bytes that retention and consumers read from the volume. They load whole
@@ -309,7 +316,7 @@ func (s *emulatedStream) coldBytes() (passed, readAhead int64) {
 		return 0, 0
 	}
 	var messages, readers int64
-	if s.steady.Limit > 0 {
+	if atLimit(s.steady) {
 		// Each new message deletes an old one, unless it is erased itself.
 		stored := s.stored.Load()
 		erased := int64(float64(stored) * s.Group.EraseRate / s.Group.Rate)

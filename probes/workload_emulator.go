@@ -99,7 +99,7 @@ func (p Emulation) open(ctx context.Context, env *Env, dir string) (*emulator, e
 // newEmulator returns an emulator that has its stream groups, but no server and no streams yet.
 func (p Emulation) newEmulator(env *Env) *emulator {
 	e := &emulator{
-		workload: p.running(),
+		workload: p.scaledWorkload(),
 		horizon:  p.horizon(),
 		key:      natsfs.NewKey(),
 		started:  make(chan struct{}),
@@ -112,7 +112,7 @@ func (p Emulation) newEmulator(env *Env) *emulator {
 	for i, config := range e.workload.Streams {
 		g := &emulatedGroup{
 			StreamGroup:  config,
-			subject:      e.workload.Subject(i),
+			label:        e.workload.Subject(i),
 			payloads:     newPayloadPool(config.Size),
 			storeLatency: newSharedRecorder(config.Count, env.Duration),
 			random:       randomReads{randomReadSpec: specs[i]},
@@ -150,7 +150,7 @@ func (e *emulator) createAssets(ctx context.Context, filler *prefiller) error {
 
 // groupsWithRandomReads returns the groups that have gets or KV puts.
 func (e *emulator) groupsWithRandomReads() []*emulatedGroup {
-	needsNoSample := func(g *emulatedGroup) bool { return g.random.blocks.blockBytes == 0 }
+	needsNoSample := func(g *emulatedGroup) bool { return !g.random.blocks.needed() }
 	return slices.DeleteFunc(slices.Clone(e.groups), needsNoSample)
 }
 
@@ -210,11 +210,11 @@ func (e *emulator) writebackStores() []*writeback.Store {
 func raftGroups(streams []*emulatedStream) []*natsfs.Group {
 	var ofConsumers, ofStreams []*natsfs.Group
 	for _, s := range streams {
-		if s.log.raft != nil {
+		if s.log.replicated() {
 			ofStreams = append(ofStreams, s.log.raft)
 		}
 		for _, c := range s.consumers {
-			if c.log.raft != nil {
+			if c.log.replicated() {
 				ofConsumers = append(ofConsumers, c.log.raft)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 // emulatedGroup is one stream group of an emulator.
 type emulatedGroup struct {
 	workload.StreamGroup
-	subject      string // of its measurements; not a NATS subject
+	label        string // names the group in its measurements; see measure.Measurement.Of
 	streams      []*emulatedStream
 	payloads     *payloadPool
 	storeLatency *sharedRecorder // from when a message was due until it was stored

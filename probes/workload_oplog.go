@@ -24,9 +24,12 @@ type opLog[T any] struct {
 	queue     []T        // proposed and not yet applied
 }
 
+// replicated reports whether the operations go through a Raft log.
+func (l *opLog[T]) replicated() bool { return l.raft != nil }
+
 // submit proposes ops to the Raft log, which applies them later. Without a Raft log, it applies them at once.
 func (l *opLog[T]) submit(ops ...T) error {
-	if l.raft == nil {
+	if !l.replicated() {
 		for _, op := range ops {
 			if err := l.apply(op); err != nil {
 				return err

@@ -117,9 +117,9 @@ func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
 	return ownStore
 }
 
-// countSelected returns how many of the stream's first operations belong to an evenly spaced share of them.
-// Each stream of a group is shifted by phaseStep from the previous stream. An irrational step keeps the
-// streams from all loading a block at once.
+// countSelected returns how many of the stream's first operations are selected, if a share of all operations
+// is selected at even intervals: with a share of 0.25, every fourth. Each stream of a group is shifted by
+// phaseStep from the previous stream. An irrational step keeps the streams from all loading a block at once.
 func (s *emulatedStream) countSelected(operations int64, share, phaseStep float64) int64 {
 	_, phase := math.Modf(0.5 + float64(s.Position)*phaseStep)
 	return int64(float64(operations)*share + phase)

@@ -119,7 +119,8 @@ func (w *workloadRound) sampleBacklogs(now time.Time) (overloaded bool) {
 func (w *workloadRound) utilizations() []measure.Measurement {
 	var measured []measure.Measurement
 	for _, g := range w.groups {
-		if w.workload.Server.SerialFsyncs(g.StreamGroup) == 0 {
+		syncsSerially := w.workload.Server.SerialFsyncs(g.StreamGroup) != 0
+		if !syncsSerially {
 			continue
 		}
 		var busy time.Duration
@@ -127,7 +128,7 @@ func (w *workloadRound) utilizations() []measure.Measurement {
 			busy = max(busy, s.busy.elapsed())
 		}
 		utilization := busy.Seconds() / time.Since(w.start).Seconds()
-		measured = append(measured, measure.Value(metrics.StreamUtilization, utilization).Of(g.subject))
+		measured = append(measured, measure.Value(metrics.StreamUtilization, utilization).Of(g.label))
 	}
 	return measured
 }
@@ -135,16 +136,16 @@ func (w *workloadRound) utilizations() []measure.Measurement {
 // groupMeasurements returns the backlog of g and the latencies of its messages and gets, in a round that
 // ended at end.
 func (w *workloadRound) groupMeasurements(g *emulatedGroup, end time.Time) []measure.Measurement {
-	backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.subject)
+	backlog := measure.Value(metrics.Backlog, w.backlogs[g].final()).Of(g.label)
 	backlog.Series = peakSeries(w.backlogs[g], sampleInterval)
 	measured := []measure.Measurement{backlog}
 	if g.Rate > 0 {
 		writes := w.awaitLatencies(g.storeLatency, g.Rate, g.oldestUnstored, end)
-		measured = append(measured, measure.Latency(metrics.BlockWrite, writes).Of(g.subject))
+		measured = append(measured, measure.Latency(metrics.BlockWrite, writes).Of(g.label))
 	}
 	if g.GetRate > 0 {
 		gets := w.awaitLatencies(g.random.getLatency, g.ServerGetRate(), g.oldestUnanswered, end)
-		measured = append(measured, measure.Latency(metrics.Get, gets).Of(g.subject))
+		measured = append(measured, measure.Latency(metrics.Get, gets).Of(g.label))
 	}
 	return measured
 }

@@ -38,7 +38,7 @@ const (
 	cpuPerAsset      = 200e-6 // per second
 )
 
-// share returns the share of the workload that runs, above 0 and up to 1.
+// share returns the fraction of the workload that runs: Fraction, or 1 if that is unset.
 func (p Emulation) share() float64 { return cmp.Or(p.Fraction, 1) }
 
 // sampleBytes returns SampleBytes or its default.
@@ -47,9 +47,9 @@ func (p Emulation) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxEmulati
 // horizon returns the time for which the streams and their space are planned.
 func (p Emulation) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
 
-// scaled returns the workload reduced to its share. Counts shrink together with rates, so each stream and
-// consumer keeps its load, until only one of its group is left.
-func (p Emulation) scaled() workload.Workload {
+// scaledWithAllKeys returns the workload reduced to its share, before scaledWorkload limits its keys. Counts
+// shrink together with rates, so each stream and consumer keeps its load, until only one of its group is left.
+func (p Emulation) scaledWithAllKeys() workload.Workload {
 	const roundingError = 1e-9
 	share := p.share()
 	scaleCount := func(n int) int { return int(math.Ceil(float64(n)*share - roundingError)) }
@@ -74,10 +74,10 @@ func (p Emulation) scaled() workload.Workload {
 	return w
 }
 
-// running returns the part of the workload that runs: scaled, with no more keys than the prefill can store.
-// The groups with keys get equal parts of that limit.
-func (p Emulation) running() workload.Workload {
-	w := p.scaled()
+// scaledWorkload returns the part of the workload that runs: its share, with no more keys than the prefill can
+// store. The groups with keys get equal parts of that limit.
+func (p Emulation) scaledWorkload() workload.Workload {
+	w := p.scaledWithAllKeys()
 	groupsWithKeys := 0
 	for _, g := range w.Streams {
 		if g.Keys > 0 {
@@ -110,12 +110,15 @@ func retainedBytes(g workload.StreamGroup) int64 {
 // assetsWithFiles returns the number of streams and consumers of g that have files.
 func assetsWithFiles(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
 
+// atLimit reports whether a stream is full, so that each new message deletes the oldest.
+func atLimit(content workload.SteadyState) bool { return content.Limit > 0 }
+
 // streamBytes returns the most bytes of messages that one stream of g holds, if it starts with content.
 func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
 	// For headroom, the stream gets two more batches, and twice the space of its keys' values.
 	messages := content.Prefill + 2*g.BatchSize()
 	bytes := messages*g.RecordSize() + 2*keyBytes(g)/int64(g.Count)
-	if content.Limit > 0 { // the stream is full, and does not grow
+	if atLimit(content) { // the stream does not grow
 		return bytes
 	}
 	bytes += retainedBytes(g) / int64(g.Count)
@@ -170,7 +173,7 @@ func (s similarStreams) spacePerStream(horizon time.Duration) int64 {
 	const maxSlack = 16 << 20 // for blocks that wait to be compacted or removed
 	written := s.writtenPerStream(horizon)
 	bytes := streamBytes(s.StreamGroup, s.content)
-	if s.content.Limit > 0 {
+	if atLimit(s.content) {
 		// A block keeps its deleted and erased messages until its last message is deleted.
 		deleted := min(s.blockSize, s.content.Skipped*s.RecordSize()+written)
 		erased := int64(float64(written) * s.EraseRate / s.Rate)
@@ -224,7 +227,7 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 	for _, set := range similarStreamSets(w, horizon) {
 		buffers := int64(buffersPerStream)
 		for _, cursor := range set.content.Cursors {
-			if cursor.Rate > 0 {
+			if readsOldMessages := cursor.Rate > 0; readsOldMessages {
 				buffers += buffersPerReader
 			}
 		}
@@ -244,13 +247,17 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 
 // emulationCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
 func emulationCPUs(g workload.StreamGroup) float64 {
-	forMessages := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadThroughput()*cpuPerColdByte
+	// Storing new messages and loading cold blocks.
+	cpus := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadThroughput()*cpuPerColdByte
+	// Delivering old messages to the consumers that replay.
 	for _, c := range g.Consumers {
-		forMessages += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
+		cpus += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
 	}
-	forConsumers := g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
-	forAssets := float64(assetsWithFiles(g)) * cpuPerAsset
-	return forMessages + forConsumers + forAssets
+	// Delivering new messages and writing the consumers' states.
+	cpus += g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
+	// The fixed cost of each stream and durable consumer.
+	cpus += float64(assetsWithFiles(g)) * cpuPerAsset
+	return cpus
 }
 
 // readersPerMessage returns an upper bound on the mean number of consumers that receive a message of g.
@@ -288,7 +295,7 @@ func emulationCloseTimeout(w workload.Workload) time.Duration {
 
 // footprint returns the space for the streams and for the samples of their old blocks.
 func (p Emulation) footprint() Footprint {
-	total := emulationFootprint(p.running(), p.horizon())
+	total := emulationFootprint(p.scaledWorkload(), p.horizon())
 	for _, spec := range p.randomReadSpecs() {
 		total = total.Plus(spec.blocks.footprint())
 	}
@@ -299,7 +306,7 @@ func (p Emulation) footprint() Footprint {
 // memory returns the bytes for the streams, and for the blocks of the samples that are cached or being
 // loaded.
 func (p Emulation) memory() int64 {
-	w := p.running()
+	w := p.scaledWorkload()
 	bytes := emulationMemory(w, p.horizon())
 	for i, spec := range p.randomReadSpecs() {
 		cached := spec.blocks.cachedBlocks * spec.blocks.blockBytes
@@ -314,7 +321,7 @@ func (p Emulation) memory() int64 {
 func (p Emulation) cpus() float64 {
 	specs := p.randomReadSpecs()
 	var cpus float64
-	for i, g := range p.running().Streams {
+	for i, g := range p.scaledWorkload().Streams {
 		spec := specs[i]
 		getRate := g.ServerGetRate()
 		coldLoadRate := getRate*spec.gets.cold + g.Rate*spec.puts.cold
@@ -328,7 +335,7 @@ func (p Emulation) cpus() float64 {
 
 // addNeeds returns the Info of a probe with the needs of its emulation added.
 func (p Emulation) addNeeds(info Info) Info {
-	w := p.running()
+	w := p.scaledWorkload()
 	info.Footprint = info.Footprint.Plus(p.footprint())
 	info.Memory += p.memory()
 	info.ParallelIO += workload.Sum(w, assetsWithFiles)
@@ -357,7 +364,7 @@ func (p Emulation) shortage(limits Limits) measure.Resource {
 		return measure.ResourceCPUs
 	case p.lacksSpace(limits):
 		return measure.ResourceSpace
-	case workload.Sum(p.running(), assetsWithFiles) > maxAssets:
+	case workload.Sum(p.scaledWorkload(), assetsWithFiles) > maxAssets:
 		return measure.ResourceSetupTime
 	}
 	return ""
@@ -390,7 +397,7 @@ func (p *Emulation) lowerFraction(limits Limits) {
 	)
 	for p.share() > minFraction {
 		resource := p.shortage(limits)
-		if resource == "" {
+		if resource == "" { // the emulation fits
 			return
 		}
 		p.Fraction = units.RoundSignificant(step*p.share(), digits)
@@ -411,8 +418,8 @@ func (p *Emulation) roundFractionToStreams() {
 // "".
 func (p Emulation) keysCaveat() string {
 	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
-	stored := keys(p.running())
-	if stored >= keys(p.scaled()) {
+	stored := keys(p.scaledWorkload())
+	if stored >= keys(p.scaledWithAllKeys()) {
 		return ""
 	}
 	return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",

@@ -38,7 +38,7 @@ func TestEmulationFitsGroups(t *testing.T) {
 	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {
 		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.share(), p.LimitedBy)
 	}
-	for i, g := range p.running().Streams {
+	for i, g := range p.scaledWorkload().Streams {
 		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {
 			t.Errorf("%+v, want %v msg/s, a stream and a consumer", g, want)
 		}

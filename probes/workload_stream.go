@@ -52,6 +52,9 @@ type streamOp struct {
 	erase     bool // remove the message with EraseMsg
 }
 
+// isRemoval reports whether op removes a message instead of storing one.
+func (op streamOp) isRemoval() bool { return op.removeSeq > 0 }
+
 // newEmulatedStream returns a stream with its consumers, none of them opened yet.
 func newEmulatedStream(e *emulator, stream *jsload.Stream) *emulatedStream {
 	s := &emulatedStream{
@@ -108,7 +111,7 @@ func (s *emulatedStream) storeConfig() natsfs.StoreConfig {
 	cfg.SyncAlways = s.waitsForFsync()
 	cfg.AsyncFlush = g.Replicated() || g.Async()
 	cfg.LogBacked = g.Replicated() && !s.syncsEachMessage()
-	if s.steady.Limit > 0 {
+	if atLimit(s.steady) {
 		// max_bytes, max_msgs and max_age all delete the oldest message, so MaxMsgs stands in for any of
 		// them.
 		cfg.MaxMsgs = max(s.steady.Limit, int64(s.Keys))
@@ -255,7 +258,7 @@ func (s *emulatedStream) stagesBatches() bool {
 
 // encode returns the Raft entry of op.
 func (s *emulatedStream) encode(op streamOp) []byte {
-	if op.removeSeq > 0 {
+	if op.isRemoval() {
 		return natsfs.DeleteEntry(s.Name, op.removeSeq, op.erase)
 	}
 	return s.group.payloads.entry(op.subject)
@@ -265,7 +268,7 @@ func (s *emulatedStream) encode(op streamOp) []byte {
 func (s *emulatedStream) apply(op streamOp) error {
 	s.busy.begin()
 	defer s.busy.end()
-	if op.removeSeq > 0 {
+	if op.isRemoval() {
 		return s.applyRemoval(op)
 	}
 	return s.applyPublish(op)
@@ -294,7 +297,8 @@ func (s *emulatedStream) applyPublish(op streamOp) error {
 	if err != nil {
 		return err
 	}
-	if seq > 0 && s.Erases(op.number) {
+	wasStored := seq > 0 // interest retention drops a message that has no readers
+	if wasStored && s.Erases(op.number) {
 		return s.log.submit(streamOp{removeSeq: seq, erase: true})
 	}
 	return nil

@@ -25,8 +25,9 @@ const fullStateInterval = 2 * time.Minute
 func (w *workloadRound) startTimers(ctx context.Context) {
 	w.syncLatency = newSharedRecorder(1, w.duration)
 	rafts := raftGroups(w.streams)
+	ignoreLatency := func(time.Duration) {} // only the syncs of streams are reported
 	for turn, raft := range rafts {
-		w.startStoreTimers(ctx, raft.Log(), turn, len(rafts), func(time.Duration) {})
+		w.startStoreTimers(ctx, raft.Log(), turn, len(rafts), ignoreLatency)
 	}
 	busiest := w.busiestStream()
 	turns := len(w.streams)
