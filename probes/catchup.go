@@ -20,7 +20,8 @@ import (
 // It runs one stream, with the messages and the pull consumers of the workload's busiest group. Each
 // consumer reads the whole stream from its start. The servers inherit GOMEMLIMIT and GOGC.
 //
-// A round has these phases:
+// The server on the volume is the target. The witness, which stores on tmpfs, leads the stream. A round has
+// these phases:
 //
 //	stream   | fill half | fill the rest | snapshot | baseline load | load during the catch-up |
 //	target   | running   | killed and wiped                         | rejoins and catches up   |
@@ -55,7 +56,7 @@ func (p *Catchup) fillTimeout() time.Duration {
 // timeout returns the time allowed for the catch-up.
 func (p *Catchup) timeout() time.Duration { return max(minCatchupTimeout, p.fillTimeout()) }
 
-// group returns the stream to run, which is large enough never to discard a message.
+// group returns the one stream to run, as a stream group. Its max_bytes is too high for it to discard a message.
 func (p *Catchup) group() workload.StreamGroup {
 	busiest := largestGroup(p.Workload, workload.StreamGroup.ByteRate)
 	g := workload.StreamGroup{
@@ -84,6 +85,7 @@ func (p *Catchup) spec() clusterSpec {
 // Info implements Probe.
 func (p *Catchup) Info() Info {
 	spec := p.spec()
+	fillTime := 2 * p.fillTimeout() // each half of the fill has its own timeout
 	return spec.info(Info{
 		Metrics: []metrics.Metric{
 			metrics.CatchupTime, metrics.CatchupMemory, metrics.CatchupMissing, metrics.CatchupErrors,
@@ -92,7 +94,7 @@ func (p *Catchup) Info() Info {
 		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,
 		ServerMemory: testcluster.Size * (int64(p.StreamSize) + fitServerMemory),
-		Overhead:     2*p.fillTimeout() + p.timeout() + jsload.CreateTimeout(spec.ConsumerCount()) + 2*requestTimeout,
+		Overhead:     fillTime + p.timeout() + jsload.CreateTimeout(spec.ConsumerCount()) + 2*requestTimeout,
 	})
 }
 
@@ -110,11 +112,11 @@ func (p *Catchup) measure(ctx context.Context, rc *raftCluster) (measure.Rounds,
 	c.monitor = startMemoryMonitor(ctx, rc.cluster, rc.env.FreeMemory, abort)
 	err := c.run(ctx)
 	c.monitor.stop()
-	if c.during == nil {
+	if c.round == nil { // the round failed before the target rejoined
 		return nil, err
 	}
-	c.monitor.addMeasurements(c.during)
-	return measure.Rounds{*c.during}, err
+	c.monitor.addMeasurements(c.round)
+	return measure.Rounds{*c.round}, err
 }
 
 // The cost model of a round: each server needs the stream's size plus fitServerMemory, and it

@@ -18,7 +18,7 @@ func (mon *memoryMonitor) addMeasurements(r *measure.Round) {
 	for i, history := range mon.servers {
 		duringRound := history.between(r.Start, end)
 		peakResident := maxResident(duringRound)
-		if peakResident == 0 {
+		if peakResident == 0 { // the round has no reading of this server
 			continue
 		}
 		memory := measure.Value(metrics.CatchupMemory, float64(peakResident)).Of(serverNames[i])
@@ -61,12 +61,13 @@ func downsample(samples []memorySample) (peaks []memorySample, interval time.Dur
 	peaks = make([]memorySample, count)
 	for _, sample := range samples {
 		i := min(count-1, int(sample.at.Sub(begin)/interval))
-		if peaks[i].at.IsZero() || sample.memory.Resident > peaks[i].memory.Resident {
+		firstInInterval := peaks[i].at.IsZero()
+		if firstInInterval || sample.memory.Resident > peaks[i].memory.Resident {
 			peaks[i] = sample
 		}
 	}
 	for i := range peaks {
-		if peaks[i].at.IsZero() {
+		if noSample := peaks[i].at.IsZero(); noSample {
 			peaks[i] = peaks[i-1] // interval 0 always holds the first sample
 		}
 	}

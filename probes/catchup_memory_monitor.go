@@ -28,14 +28,14 @@ const (
 // serverNames are the roles of the servers in a catch-up.
 var serverNames = [testcluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
 
-// memoryMonitor samples the servers' memory and the leader's route backlog. It stops the round if
+// memoryMonitor samples the servers' memory and takes their heap profiles. It stops the round if
 // the machine runs low on memory.
 type memoryMonitor struct {
-	cluster *testcluster.Cluster
-	free    func() int64 // see Env.FreeMemory
-	minFree int64        // bytes
-	cancel  context.CancelFunc
-	done    chan struct{}
+	cluster    *testcluster.Cluster
+	freeMemory func() int64 // see Env.FreeMemory
+	minFree    int64        // bytes
+	cancel     context.CancelFunc
+	done       chan struct{}
 
 	sampling, profiling atomic.Bool
 	servers             [testcluster.Size]memoryHistory // owned by the goroutine until done is closed
@@ -62,15 +62,16 @@ type heapSample struct {
 	stats   *heap.Stats // nil if unavailable
 }
 
-// startMemoryMonitor starts a monitor, which calls abortRound if free reports too little memory. free may be
-// nil. Sampling and profiling are off until the caller sets their flags.
+// startMemoryMonitor starts watching the memory of the machine and the servers in the background. It calls
+// abortRound if freeMemory, which may be nil, reports too few bytes. Sampling and profiling of the servers are
+// off until the caller sets their flags.
 func startMemoryMonitor(
-	ctx context.Context, cluster *testcluster.Cluster, free func() int64, abortRound context.CancelCauseFunc,
+	ctx context.Context, cluster *testcluster.Cluster, freeMemory func() int64, abortRound context.CancelCauseFunc,
 ) *memoryMonitor {
 	ctx, cancel := context.WithCancel(ctx)
-	mon := &memoryMonitor{cluster: cluster, free: free, cancel: cancel, done: make(chan struct{})}
-	if free != nil {
-		mon.minFree = max(minFreeBytes, int64(minFreeFraction*float64(free())))
+	mon := &memoryMonitor{cluster: cluster, freeMemory: freeMemory, cancel: cancel, done: make(chan struct{})}
+	if freeMemory != nil {
+		mon.minFree = max(minFreeBytes, int64(minFreeFraction*float64(freeMemory())))
 	}
 	go mon.run(ctx, abortRound)
 	return mon
@@ -98,10 +99,10 @@ func (mon *memoryMonitor) run(ctx context.Context, abortRound context.CancelCaus
 
 // checkFreeMemory returns an error if the machine's free memory is below minFree.
 func (mon *memoryMonitor) checkFreeMemory() error {
-	if mon.free == nil {
+	if mon.freeMemory == nil {
 		return nil
 	}
-	free := mon.free()
+	free := mon.freeMemory()
 	if free == 0 || free >= mon.minFree { // 0 means unknown
 		return nil
 	}
@@ -149,7 +150,11 @@ func (s *memoryHistory) needsProfile(resident int64) bool {
 
 // takeProfile appends a heap profile of n to s.profiles, or sets s.profileErr.
 func (s *memoryHistory) takeProfile(ctx context.Context, n *testcluster.Node, now memorySample) {
-	data, err := n.HeapProfile(ctx, false)
+	const (
+		asPprof = false
+		asText  = true
+	)
+	data, err := n.HeapProfile(ctx, asPprof)
 	if err != nil {
 		s.profileErr = err
 		return
@@ -161,7 +166,7 @@ func (s *memoryHistory) takeProfile(ctx context.Context, n *testcluster.Node, no
 	}
 	p := heapSample{at: now.at, memory: now.memory, profile: profile}
 	// Only the text format has the runtime's MemStats.
-	if text, err := n.HeapProfile(ctx, true); err == nil {
+	if text, err := n.HeapProfile(ctx, asText); err == nil {
 		if stats, found := heap.ReadStats(bytes.NewReader(text)); found {
 			p.stats = &stats
 		}

@@ -28,7 +28,7 @@ type catchupRound struct {
 	monitor   *memoryMonitor
 	lastAcked atomic.Uint64 // highest acknowledged stream sequence
 
-	during   *measure.Round // from the restart until the target was current or timed out; nil until then
+	round    *measure.Round // from the restart until the target was current or timed out; nil until then
 	timedOut bool           // the target did not catch up in time
 }
 
@@ -196,10 +196,10 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 }
 
 // measureCatchup restarts the target, and measures under load until the target is current or times out. It
-// stores the round in c.during.
+// stores the round in c.round.
 func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	leader := c.cluster.Node(witness)
-	missed, err := leader.Stream(ctx, c.stream.Name)
+	leaderState, err := leader.Stream(ctx, c.stream.Name)
 	if err != nil {
 		return err
 	}
@@ -212,18 +212,20 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	sampler.AddProcess(c.pids()[target])
 
 	stopPublishing := c.startPublishing(ctx)
-	received, err := c.awaitCurrent(ctx)
+	targetState, err := c.awaitCurrent(ctx)
 	elapsed := time.Since(start)
 	published := stopPublishing()
 
-	speed := float64(received.Bytes) / elapsed.Seconds()
-	c.during = new(measure.NewRound(start, elapsed, sampler.Stop(),
-		measure.Latency(metrics.CatchupTime, singleOp(elapsed, err == nil)),
+	speed := float64(targetState.Bytes) / elapsed.Seconds()
+	caughtUp := err == nil
+	c.round = new(measure.NewRound(start, elapsed, sampler.Stop(),
+		measure.Latency(metrics.CatchupTime, singleOp(elapsed, caughtUp)),
 		measure.Value(metrics.CatchupSpeed, speed),
 		measure.Latency(metrics.CatchupPublishAck, published.Response)))
 	c.recordErrors()
-	if err != nil {
-		c.during.Warnings = append(c.during.Warnings, describeProgress(received.Bytes, missed.Bytes, speed))
+	if !caughtUp {
+		missedBytes := leaderState.Bytes // the target was wiped, so it lacked the whole stream
+		c.round.Warnings = append(c.round.Warnings, describeProgress(targetState.Bytes, missedBytes, speed))
 	}
 	if errors.Is(err, errCatchupTimeout) {
 		c.timedOut = true
@@ -266,11 +268,11 @@ func describeProgress(received, missed uint64, speed float64) string {
 // recordErrors counts the log lines about a failed catch-up. After most such failures, the catch-up starts
 // over. If there are any such lines, they become the log of the round.
 func (c *catchupRound) recordErrors() {
-	lines := slices.DeleteFunc(c.logLines(c.during.Start), func(l serverLine) bool {
+	lines := slices.DeleteFunc(c.logLines(c.round.Start), func(l serverLine) bool {
 		return l.Kind != serverlog.CatchupFailed && l.Kind != serverlog.RaftCatchupFailed
 	})
-	c.during.System.Log = firstLogLines(lines)
-	c.during.Add(measure.Value(metrics.CatchupErrors, float64(len(lines))))
+	c.round.System.Log = firstLogLines(lines)
+	c.round.Add(measure.Value(metrics.CatchupErrors, float64(len(lines))))
 }
 
 var errCatchupTimeout = errors.New("catch-up timed out")
@@ -331,18 +333,18 @@ func (c *catchupRound) recordMissing(ctx context.Context) error {
 		if i == target && c.timedOut {
 			continue
 		}
-		maxMissing = max(maxMissing, c.awaitAcked(ctx, n))
+		maxMissing = max(maxMissing, c.missingAfterWait(ctx, n))
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.during.Add(measure.Value(metrics.CatchupMissing, float64(maxMissing)))
+	c.round.Add(measure.Value(metrics.CatchupMissing, float64(maxMissing)))
 	return nil
 }
 
-// awaitAcked waits up to requestTimeout for n to hold every acknowledged message, and returns how
+// missingAfterWait waits up to requestTimeout for n to hold every acknowledged message, and returns how
 // many it still lacks.
-func (c *catchupRound) awaitAcked(ctx context.Context, n *testcluster.Node) uint64 {
+func (c *catchupRound) missingAfterWait(ctx context.Context, n *testcluster.Node) uint64 {
 	last := c.lastAcked.Load()
 	missing := last
 	deadline := time.Now().Add(requestTimeout)

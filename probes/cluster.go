@@ -22,7 +22,8 @@ type Cluster struct {
 	Workload workload.Workload
 	// MaxStored lowers max_bytes, so that all streams together keep this much. Each keeps at least 1 MiB.
 	MaxStored units.Size
-	// Maintenance forces a WriteFullState and a meta snapshot every second.
+	// Maintenance forces and times two periodic tasks of a server every second: WriteFullState and a snapshot
+	// of the meta group. A server would otherwise run them only every minute or two.
 	Maintenance bool
 	// StartupTimeout limits the formation of the cluster; 0 means defaultStartupTimeout.
 	StartupTimeout time.Duration
@@ -63,7 +64,7 @@ func (p *Cluster) Info() Info {
 	})
 }
 
-// spec returns the cluster to run, with the settings that three servers accept and its streams limited
+// spec returns the cluster to run. It adapts the workload's replicas to three servers, and limits its streams
 // to MaxStored.
 func (p *Cluster) spec() clusterSpec {
 	w := p.Workload.Clone()
@@ -127,7 +128,8 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (me
 // cannot elect its leaders acknowledges nothing.
 func addUnansweredPublish(r *measure.Round) {
 	if setupTimedOut(*r) {
-		r.Add(measure.Latency(metrics.PublishAck, r.Measurements[0].Latency))
+		unfinishedSetup := r.Measurements[0].Latency // a publish would have waited at least as long
+		r.Add(measure.Latency(metrics.PublishAck, unfinishedSetup))
 		const warning = "the cluster did not elect its leaders in time, so nothing could be published"
 		r.Warnings = slices.Insert(r.Warnings, 0, warning)
 	}
@@ -160,7 +162,7 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 	sampler := rc.env.StartSampler(rc.pids()...)
 	start := time.Now()
 	deliveredBefore := rc.consumers.Delivered.Load()
-	monitor := rc.startMonitor(ctx, p.Maintenance)
+	monitor := rc.startTargetMonitor(ctx, p.Maintenance)
 	publishers.Wait()
 	delivered := rc.consumers.Delivered.Load() - deliveredBefore
 	deliveryRate := float64(delivered) / time.Since(start).Seconds()

@@ -31,7 +31,8 @@ func (rc *raftCluster) openLoop(group int, warmup, duration time.Duration) load.
 
 // connect returns a JetStream client of one server.
 func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
-	nc, err := rc.cluster.Connect(server, false)
+	const systemAccount = false
+	nc, err := rc.cluster.Connect(server, systemAccount)
 	if err != nil {
 		return nil, err
 	}

@@ -23,20 +23,21 @@ func (rc *raftCluster) awaitFormation(
 	timeoutCtx, cancel := context.WithTimeout(ctx, rc.spec.startupTimeout)
 	defer cancel()
 	elapsed, err := rc.cluster.WaitFormed(timeoutCtx)
-	startup := measure.Latency(metrics.ClusterStartup, singleOp(elapsed, err == nil))
+	formed := err == nil
+	startup := measure.Latency(metrics.ClusterStartup, singleOp(elapsed, formed))
 	round := measure.NewRound(start, elapsed, sampler.Stop(), startup)
-	if err == nil {
+	if formed {
 		return measure.Rounds{round}, nil
 	}
 	var formErr *testcluster.FormationError
 	if !errors.As(err, &formErr) {
 		return nil, rc.explainExit(ctx, err)
 	}
-	reason := rc.diagnoseFormation(ctx, formErr)
-	if reason == "" {
+	evidence := rc.diagnoseFormation(ctx, formErr)
+	if evidence == "" { // nothing shows that the volume is the cause
 		return nil, withVolumeError(ctx, rc.env.Dir, err)
 	}
-	round.Warnings = []string{fmt.Sprintf("%v because of the volume: %s", formErr, reason)}
+	round.Warnings = []string{fmt.Sprintf("%v because of the volume: %s", formErr, evidence)}
 	return measure.Rounds{round}, nil
 }
 
@@ -46,7 +47,8 @@ func (rc *raftCluster) awaitFormation(
 // A slow target can keep all three servers from forming a cluster, because each of its vote requests deposes
 // the other servers. In that case, a control cluster on tmpfs has to show that the volume is the cause.
 func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *testcluster.FormationError) string {
-	if len(e.Missing) == 1 && e.Missing[0] == target {
+	onlyTargetMissing := len(e.Missing) == 1 && e.Missing[0] == target
+	if onlyTargetMissing {
 		return "the other servers formed a cluster"
 	}
 	rc.savedPeakMemory = rc.peakMemory()
@@ -79,8 +81,8 @@ func (rc *raftCluster) formsInMemory(ctx context.Context) bool {
 	return err == nil && closeErr == nil
 }
 
-// explainExit adds the cause to the error of a server's exit. It wraps volume.ErrServerCrash if only the target crashed
-// and a control cluster forms on tmpfs; to try that, it closes the cluster.
+// explainExit adds the cause to the error of a server's exit. It wraps volume.ErrServerCrash if only the
+// target crashed and the same servers form a cluster on tmpfs; to try that, it closes the cluster.
 func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 	var exitErr *testcluster.ExitError
 	crashedAlone := errors.As(err, &exitErr) && exitErr.Crashed() && rc.onlyCrashedOnVolume(exitErr.Node)

@@ -39,7 +39,7 @@ func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
 func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 	streams, err := rc.cluster.Node(witness).Raftz(ctx)
 	if errors.Is(err, testcluster.ErrNoRaftz) {
-		return rc.leaders(ctx)
+		return rc.termsWithoutRaftz(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -57,9 +57,9 @@ func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 	return byGroup, nil
 }
 
-// leaders is the fallback of terms for servers without /raftz. It returns no term numbers, and no leader for
-// a stream that does not answer.
-func (rc *raftCluster) leaders(ctx context.Context) (map[string]term, error) {
+// termsWithoutRaftz returns the leader of the meta group and of each stream, for servers that lack /raftz. The
+// term numbers are 0, and a stream that does not answer has no leader.
+func (rc *raftCluster) termsWithoutRaftz(ctx context.Context) (map[string]term, error) {
 	meta, err := rc.cluster.Node(witness).MetaLeader(ctx)
 	if err != nil {
 		return nil, err

@@ -26,8 +26,8 @@ func (p *Cluster) publishesWithFsync(g workload.StreamGroup) bool {
 	return g.Rate > 0 && p.Workload.Server.WaitsForFsync(g)
 }
 
-// publishersOfMaxRate divides maxRatePublishers among the groups whose acks wait for an fsync, in proportion
-// to their rates.
+// publishersOfMaxRate returns the number of publishers of each group. It divides maxRatePublishers among the
+// groups whose acks wait for an fsync, in proportion to their rates.
 func (p *Cluster) publishersOfMaxRate() (byGroup []int) {
 	syncedRate := func(g workload.StreamGroup) float64 {
 		if !p.publishesWithFsync(g) {

@@ -35,9 +35,9 @@ const (
 	maintenanceInterval = time.Second
 )
 
-// clusterMonitor watches the server on the volume during a load, and times maintenance that the
-// server would otherwise run only every minute or two.
-type clusterMonitor struct {
+// targetMonitor watches the server on the volume during a load: its Raft lag and the pauses of its read loops.
+// It can also force and time that server's periodic tasks; see Cluster.Maintenance.
+type targetMonitor struct {
 	rc        *raftCluster
 	start     time.Time
 	stopLoops context.CancelFunc // ends the loops after their current operation
@@ -49,17 +49,19 @@ type clusterMonitor struct {
 	err                     error // of a maintenance command
 }
 
-// startMonitor starts a monitor. It can force maintenance only on the embedded server.
-func (rc *raftCluster) startMonitor(ctx context.Context, maintenance bool) *clusterMonitor {
+// startTargetMonitor starts background loops that sample the target's Raft lag and request stream infos. With
+// forceMaintenance, a third loop times WriteFullState and meta snapshots, unless the server is an external
+// binary, which takes no such commands. The caller must stop the monitor.
+func (rc *raftCluster) startTargetMonitor(ctx context.Context, forceMaintenance bool) *targetMonitor {
 	ctx, abort := context.WithCancel(ctx)
-	running, stopLoops := context.WithCancel(ctx)
-	m := &clusterMonitor{rc: rc, start: time.Now(), stopLoops: stopLoops, abort: abort}
+	loopsCtx, stopLoops := context.WithCancel(ctx)
+	m := &targetMonitor{rc: rc, start: time.Now(), stopLoops: stopLoops, abort: abort}
 	// repeat calls fn in the background, at least once, with a pause between the calls.
 	repeat := func(pause time.Duration, fn func(ctx context.Context, turn int)) {
 		m.loops.Go(func() {
 			for turn := 0; ; turn++ {
 				fn(ctx, turn)
-				if err := sleep(running, pause); err != nil {
+				if err := sleep(loopsCtx, pause); err != nil {
 					return
 				}
 			}
@@ -67,14 +69,15 @@ func (rc *raftCluster) startMonitor(ctx context.Context, maintenance bool) *clus
 	}
 	repeat(raftzInterval, m.sampleLag)
 	repeat(infoInterval, m.requestStreamInfo)
-	if maintenance && rc.env.Raft.Program == "" {
+	if forceMaintenance && rc.env.Raft.embedded() {
 		repeat(maintenanceInterval, m.maintain)
 	}
 	return m
 }
 
-// stop ends the monitor. A running command may finish within the grace period of the round.
-func (m *clusterMonitor) stop() error {
+// stop ends the loops, and returns the error of a failed maintenance command. A running command may finish
+// within the grace period of the round.
+func (m *targetMonitor) stop() error {
 	m.stopLoops()
 	graceEnd := m.start.Add(m.rc.env.Duration + grace)
 	abortTimer := time.AfterFunc(time.Until(graceEnd), m.abort)
@@ -85,19 +88,19 @@ func (m *clusterMonitor) stop() error {
 }
 
 // streamName returns the name of the stream for a turn of a loop. The streams take turns.
-func (m *clusterMonitor) streamName(turn int) string {
+func (m *targetMonitor) streamName(turn int) string {
 	return m.rc.layout.Streams[turn%len(m.rc.layout.Streams)].Name
 }
 
 // requestStreamInfo requests the info of the next stream, and ignores the reply.
-func (m *clusterMonitor) requestStreamInfo(_ context.Context, turn int) {
+func (m *targetMonitor) requestStreamInfo(_ context.Context, turn int) {
 	name := m.streamName(turn)
 	_ = m.rc.js.Conn().PublishRequest("$JS.API.STREAM.INFO."+name, nats.NewInbox(), nil)
 }
 
 // sampleLag compares the target's Raft groups with the witness's. It reads the witness first, so that the
 // target should already have every entry that the witness reports.
-func (m *clusterMonitor) sampleLag(ctx context.Context, _ int) {
+func (m *targetMonitor) sampleLag(ctx context.Context, _ int) {
 	raftz := func(server int) (map[string]testcluster.Group, error) {
 		ctx, cancel := context.WithTimeout(ctx, raftzTimeout)
 		defer cancel()
@@ -148,8 +151,8 @@ func (t *lagTracker) sample(witnessGroups map[string]testcluster.Group, unacked 
 // clampedSub returns a-b, or 0 if b is larger, which happens with counters that are not read atomically.
 func clampedSub(a, b uint64) uint64 { return a - min(a, b) }
 
-// maintain writes the state of the next stream and takes a meta snapshot.
-func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
+// maintain makes the target write the state of the next stream and snapshot the meta group, and times both.
+func (m *targetMonitor) maintain(ctx context.Context, turn int) {
 	stream := m.streamName(turn)
 	command := natsfs.NodeCommand{Op: natsfs.CommandFullState, Account: testcluster.Account, Stream: stream}
 	m.runCommand(ctx, &m.fullState, time.Now(), command)
@@ -167,7 +170,7 @@ func (m *clusterMonitor) maintain(ctx context.Context, turn int) {
 
 // runCommand adds the latency of a command to times, as the server measured it. If ctx ends first,
 // the command counts as unfinished since begin.
-func (m *clusterMonitor) runCommand(
+func (m *targetMonitor) runCommand(
 	ctx context.Context, times *commandTimes, begin time.Time, command natsfs.NodeCommand,
 ) {
 	var reply natsfs.NodeReply
@@ -213,7 +216,7 @@ func (times commandTimes) distribution(elapsed time.Duration) *measure.Distribut
 }
 
 // measurements returns what a stopped monitor has measured.
-func (m *clusterMonitor) measurements(elapsed time.Duration) (measured []measure.Measurement) {
+func (m *targetMonitor) measurements(elapsed time.Duration) (measured []measure.Measurement) {
 	if m.lag.sampled {
 		measured = append(measured, measure.Value(metrics.ReplicaLag, float64(m.lag.lag)))
 	}
@@ -221,8 +224,7 @@ func (m *clusterMonitor) measurements(elapsed time.Duration) (measured []measure
 		measured = append(measured, measure.Value(metrics.PendingEntries, float64(m.lag.pending)))
 	}
 	// If an external nats-server logged no pause, it is only known to be below MinLoggedPause.
-	embedded := m.rc.env.Raft.Program == ""
-	if pause := m.maxReadloopPause(); pause > 0 || embedded {
+	if pause := m.maxReadloopPause(); pause > 0 || m.rc.env.Raft.embedded() {
 		measured = append(measured, measure.Value(metrics.ReadloopPause, pause.Seconds()))
 	}
 	if len(m.metaSnapshot) > 0 {
@@ -235,7 +237,7 @@ func (m *clusterMonitor) measurements(elapsed time.Duration) (measured []measure
 }
 
 // maxReadloopPause returns the longest read loop pause that the target has logged, or 0.
-func (m *clusterMonitor) maxReadloopPause() (pause time.Duration) {
+func (m *targetMonitor) maxReadloopPause() (pause time.Duration) {
 	for _, line := range m.rc.volumeLines(m.start) {
 		if line.Kind == serverlog.ReadLoopSlow {
 			pause = max(pause, line.Took)

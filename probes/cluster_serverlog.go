@@ -77,7 +77,8 @@ func firstLogLines(lines []serverLine) (converted []measure.LogLine) {
 // loggedWriteError returns an error if the server on the volume logged a failed write. The Raft groups
 // continue without that server, so no metric would show the failure.
 func (rc *raftCluster) loggedWriteError() error {
-	for _, l := range rc.volumeLines(time.Time{}) {
+	var sinceStart time.Time // the zero time selects the whole log
+	for _, l := range rc.volumeLines(sinceStart) {
 		if errno := writeErrno(l.Event); errno != 0 {
 			return writeError{detail: l.String(), errno: errno}
 		}

@@ -17,11 +17,12 @@ import (
 	"storebench/results/measure"
 )
 
-// The indexes of the three servers.
+// The indexes of the three servers, named for their roles. Only the target is measured; the other two complete
+// the quorum.
 const (
 	target    = 0 // stores on the volume under test
 	witness   = 1 // stores on tmpfs; the publishers connect to it, and the target is compared with it
-	bystander = 2 // stores on tmpfs
+	bystander = 2 // stores on tmpfs; has no special task
 )
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
@@ -85,7 +86,7 @@ func (s clusterSpec) withRunningCluster(
 
 // setupTimedOut reports whether r is a round of the setup that did not finish.
 func setupTimedOut(r measure.Round) bool {
-	m := r.Measurements[0]
+	m := r.Measurements[0] // a round of the setup has its duration first
 	isSetup := m.Metric == metrics.ClusterStartup || m.Metric == metrics.LeaderTransfer
 	return isSetup && m.Latency.Unfinished > 0
 }

@@ -38,7 +38,8 @@ func (p *Cluster) serverFootprint() Footprint {
 	return footprint
 }
 
-// assetBytes returns the space for the meta group, and for the small files of the streams and consumers.
+// assetBytes returns the space for the meta group, and for the small files of the streams and consumers,
+// which JetStream calls assets.
 func (p *Cluster) assetBytes() int64 {
 	const (
 		metaGroupBytes = 1 << 20
@@ -79,7 +80,7 @@ func (p *Cluster) closedLoopBytes() (bytes float64) {
 	if !p.Workload.WaitsForFsync() {
 		return 0
 	}
-	if p.MaxRatePublishes == 0 {
+	if p.MaxRatePublishes == 0 { // no limit
 		return math.Inf(1)
 	}
 	for i, publishers := range p.publishersOfMaxRate() {
@@ -111,7 +112,8 @@ func (p *Cluster) Fit(limits Limits) string {
 	p.Workload = cpuScale.apply(requested)
 
 	shortage := p.shortage(limits)
-	if shortage != "" && requested.WaitsForFsync() {
+	exceedsLimits := shortage != ""
+	if exceedsLimits && requested.WaitsForFsync() {
 		p.MaxRatePublishes = mostMaxRatePublishes
 	}
 	scale := p.shrinkToFit(requested, cpuScale, limits)
@@ -144,8 +146,9 @@ func (p *Cluster) shrinkToFit(requested workload.Workload, scale clusterScale, l
 	for p.shortage(limits) != "" && scale.assets > minScale {
 		assetBytes := float64(p.assetBytes())
 		openLoopBytes := p.openLoopBytes()
+		closedLoopIsLargest := p.closedLoopBytes() > max(assetBytes, openLoopBytes)
 		switch {
-		case p.MaxRatePublishes > leastMaxRatePublishes && p.closedLoopBytes() > max(assetBytes, openLoopBytes):
+		case p.MaxRatePublishes > leastMaxRatePublishes && closedLoopIsLargest:
 			p.MaxRatePublishes = int64(step * float64(p.MaxRatePublishes))
 		case scale.rate > minScale && openLoopBytes > assetBytes:
 			scale.rate *= step

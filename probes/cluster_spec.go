@@ -62,9 +62,11 @@ func (s clusterSpec) info(i Info) Info {
 	return i
 }
 
-// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting.
+// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting. The empty version is
+// the embedded server.
 func (s clusterSpec) semaphoreFor(version string) int {
-	if version != "" && !natsfs.HasMaxConcurrentIO(version) {
+	external := version != ""
+	if external && !natsfs.HasMaxConcurrentIO(version) {
 		return 0
 	}
 	return s.Server.Semaphore

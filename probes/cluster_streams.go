@@ -59,7 +59,8 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) 
 	if err != nil {
 		return failedSetupRound(start, sampler, err)
 	}
-	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(transferTime, true))
+	const finished = true
+	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(transferTime, finished))
 	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
 	rc.initialTerms, _ = rc.terms(ctx) // without them, leaders_lost is not measured
 	return round, nil
@@ -68,7 +69,8 @@ func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) 
 // failedSetupRound stops sampler, and returns a round with an unfinished leader transfer. A timeout becomes
 // a warning of the round; any other err is returned.
 func failedSetupRound(start time.Time, sampler *sampling.Sampler, err error) (measure.Round, error) {
-	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(time.Since(start), false))
+	const finished = false
+	transfer := measure.Latency(metrics.LeaderTransfer, singleOp(time.Since(start), finished))
 	round := measure.NewRound(start, time.Since(start), sampler.Stop(), transfer)
 	if !errors.Is(err, errRequestTimeout) {
 		return round, err

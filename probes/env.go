@@ -14,7 +14,7 @@ type Env struct {
 	Duration time.Duration // how long to measure
 	Warmup   time.Duration // how long to run before measuring
 	Device   string        // the name in /proc/diskstats of the volume's block device, if known
-	// Canary is the canary that runs alongside the round, or nil.
+	// Canary controls the background writer that detects stalls during the round. It may be nil.
 	Canary *CanaryHandle
 	// Meter counts the operations that the progress line shows. It may be nil.
 	Meter *activity.Meter
@@ -45,6 +45,9 @@ func (env *Env) StartSampler(ownPIDs ...int) *sampling.Sampler {
 // RaftEnv selects the servers of a cluster and their storage.
 type RaftEnv struct {
 	Program string // path of a nats-server binary; empty for the embedded server
-	Version string // of Program
+	Version string // of Program; empty for the embedded server
 	Memory  string // an empty tmpfs directory, private to the round, for the second and third server
 }
+
+// embedded reports whether the cluster runs the embedded nats-server rather than an external binary.
+func (r RaftEnv) embedded() bool { return r.Program == "" }
