@@ -13,6 +13,8 @@ import (
 
 // Canary makes one small durable write at a time. It runs alongside every other probe, and detects the
 // stalls that those probes do not measure: during setup, cleanup and idle periods.
+//
+// In the canary's comments, a "step" is the other probe that is running.
 type Canary struct{}
 
 // canaryInterval is the time between the starts of two writes on a fast volume.
@@ -56,7 +58,8 @@ func (p *Canary) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	collect := func(r measure.Round) { rounds = append(rounds, r) }
 	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Device, collect)
 	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
-	err := h.Stop(false)
+	const aborted = false
+	err := h.Stop(aborted)
 	return rounds, errors.Join(context.Cause(ctx), err)
 }
 
@@ -147,7 +150,7 @@ func (h *CanaryHandle) Pause(step Info) (resume func()) {
 	return func() { h.step.Store(nil) }
 }
 
-// NoteProgress notes that an operation of the step has completed, which delays the canary's next write just
+// NoteProgress counts a completed operation of the step, which delays the canary's next write just
 // as a device completion does. This lets a step that times its own fsyncs set Info.NeedsCanary. NoteProgress
 // is safe for concurrent use, and h may be nil.
 func (h *CanaryHandle) NoteProgress() {

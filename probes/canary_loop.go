@@ -31,6 +31,9 @@ type deviceSample struct {
 	stalledSince time.Time
 }
 
+// hasDeviceStats reports whether the device's counters could be read.
+func (s deviceSample) hasDeviceStats() bool { return s.requests > 0 }
+
 // sample reads the device's counters and stores the reading in h.latest.
 func (h *CanaryHandle) sample() deviceSample {
 	s := deviceSample{at: time.Now(), stepOps: h.stepOps.Load()}
@@ -64,7 +67,8 @@ func (h *CanaryHandle) runRound() (running bool, err error) {
 			return false, err
 		}
 		h.nextPause = canaryInterval
-		if shouldRecord || latency > 0 { // a write that is not recorded still loads the volume
+		wrote := shouldRecord || latency > 0
+		if wrote { // a write that is not recorded still loads the volume
 			h.adaptPause(time.Since(began), previousMinLatency)
 		}
 		if shouldRecord {
@@ -107,7 +111,7 @@ func (h *CanaryHandle) maybeWrite() (latency time.Duration, shouldRecord bool, e
 	defer func() { <-h.writing }()
 	now := h.sample()
 	step := h.step.Load()
-	if step == nil {
+	if step == nil { // no step is measuring
 		return h.timeWrite(now.stalledSince)
 	}
 
@@ -120,8 +124,7 @@ func (h *CanaryHandle) maybeWrite() (latency time.Duration, shouldRecord bool, e
 	}
 
 	latency, shouldRecord, err = h.timeWrite(now.stalledSince)
-	noDeviceStats := now.requests == 0
-	if noDeviceStats && latency < stallThreshold { // the write may only have queued behind the step's I/O
+	if !now.hasDeviceStats() && latency < stallThreshold { // the write may only have queued behind the step's I/O
 		h.lastProgress = h.sample()
 		return latency, false, err
 	}
@@ -135,9 +138,8 @@ func (h *CanaryHandle) madeProgress(step *Info, now deviceSample) bool {
 	if deviceProgressed {
 		return true
 	}
-	noDeviceStats := now.requests == 0
 	stepProgressed := !step.NeedsCanary || now.stepOps != h.lastProgress.stepOps
-	return noDeviceStats && stepProgressed
+	return !now.hasDeviceStats() && stepProgressed
 }
 
 // progressTimeout returns how long the volume may go without progress during a step before the canary writes.
@@ -189,7 +191,7 @@ func (h *CanaryHandle) timeWrite(stalledSince time.Time) (latency time.Duration,
 		}
 
 		now := h.sample()
-		stalled := now.requests > 0 && now.requests == gapStart.requests
+		stalled := now.hasDeviceStats() && now.requests == gapStart.requests
 		othersCompleted := now.requests-initial.requests > h.ownRequests
 		switch {
 		case stalled:
@@ -211,7 +213,8 @@ func (h *CanaryHandle) timeWrite(stalledSince time.Time) (latency time.Duration,
 // updateOwnRequests notes how many requests the device completed during one write. The smallest such count
 // estimates the requests of the write itself.
 func (h *CanaryHandle) updateOwnRequests(completed uint64) {
-	if h.ownRequests == 0 || completed < h.ownRequests {
+	firstWrite := h.ownRequests == 0
+	if firstWrite || completed < h.ownRequests {
 		h.ownRequests = completed
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"storebench/results/measure"
 )
 
-// Failover measures the election storm after a peer has failed, while an emulation of the workload loads the
-// volume. Without replicated streams there is no storm. Under the same load, it then times a worst case of a
-// healthy server: WriteFullState during a periodic sync.
+// Failover measures an election storm: after a peer has failed, all Raft groups write their votes at once.
+// Meanwhile, an emulation of the workload loads the volume. Without replicated streams there is no storm. Under
+// the same load, it then times a worst case of a healthy server: WriteFullState during a periodic sync.
 //
 //	load ├────────────────────────────────────────────────────────────────────────────┤
 //	     ├── Env.Warmup + Env.Duration ──┼── storm ──┼── WriteFullState during sync ──┤
@@ -86,7 +86,7 @@ func (p *Failover) measureUnderLoad(
 		return nil, err
 	}
 	var rounds measure.Rounds
-	if len(groupDirs) > 0 {
+	if hasStorm := len(groupDirs) > 0; hasStorm {
 		election, err := p.measureElection(ctx, env, e, groupDirs)
 		rounds = append(rounds, election)
 		if err != nil {

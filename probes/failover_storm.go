@@ -60,9 +60,11 @@ func (s stormResult) distribution() *measure.Distribution {
 // its vote (processVoteRequest in nats-server's raft.go).
 func runStorm(ctx context.Context, sem *natsfs.Semaphore, dirs []string, timeout time.Duration) stormResult {
 	const term = 7 // any term after that of prepareRaftGroups
+	termOnly := natsfs.TermVote(term, "")
+	termAndVote := natsfs.TermVote(term, votedPeer)
 	storm := &electionStorm{
 		sem:       sem,
-		writes:    [][]byte{natsfs.TermVote(term, ""), natsfs.TermVote(term, votedPeer)},
+		writes:    [][]byte{termOnly, termAndVote},
 		latencies: make([]atomic.Int64, len(dirs)),
 	}
 	var voters sync.WaitGroup

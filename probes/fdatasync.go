@@ -59,7 +59,7 @@ func (p *Fdatasync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	})
 	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.Fdatasync, out.Response))
 	err := outcomeError(out)
-	if out.Unfinished == 0 {
+	if out.Unfinished == 0 { // otherwise writes are still using the files
 		for _, w := range writers {
 			err = errors.Join(err, w.file.Close())
 		}

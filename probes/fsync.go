@@ -66,7 +66,8 @@ func (p *Fsync) Info() Info {
 	info.Metrics = []metrics.Metric{metrics.Fsync, metrics.FsyncCall}
 	info.Footprint = Footprint{Bytes: blockBytes + files*fileBlockBytes, Files: files}
 	info.Memory = blockBytes
-	info.Overhead += grace + time.Duration(writers)*raftGroupSetupTime
+	setupTime := time.Duration(writers) * raftGroupSetupTime // a store is allowed as long as a Raft group
+	info.Overhead += grace + setupTime                       // this second grace is for closing the stores; see Run
 	info.RateLimited = p.Rate > 0
 	return info
 }
@@ -84,7 +85,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	start := time.Now().Add(env.Warmup)
 	out, runErr := env.timeCalls(ctx, p.Concurrency, func(i int) (time.Duration, error) {
 		defer env.Canary.NoteProgress()
-		time.Sleep(time.Until(lastWrite[i].Add(p.interval()))) // not part of the latency
+		time.Sleep(time.Until(lastWrite[i].Add(p.minWriteInterval()))) // not part of the latency
 		lastWrite[i] = time.Now()
 		return payloads.timeStoreMsg(stores[i], subjectPrefix)
 	})
@@ -95,7 +96,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return measure.Rounds{round}, err
 	}
 
-	// Closing the stores and timing the bare calls share one grace period.
+	// Closing the stores and timeFsyncCall share one grace period.
 	ctx, cancel := context.WithTimeoutCause(ctx, grace, ErrAborted)
 	defer cancel()
 	closeErr := await(ctx, func() error { return abandonAll(stores) })
@@ -150,10 +151,10 @@ func abandonAll(stores []*natsfs.Store) (err error) {
 	return err
 }
 
-// interval returns the shortest time between the starts of two writes of one writer. A writer that
+// minWriteInterval returns the shortest time between the starts of two writes of one writer. A writer that
 // was delayed does not catch up, so a slow period keeps its share of the samples.
-func (p *Fsync) interval() time.Duration {
-	if p.Rate == 0 {
+func (p *Fsync) minWriteInterval() time.Duration {
+	if p.Rate == 0 { // no limit
 		return 0
 	}
 	return time.Duration(float64(p.Concurrency) / p.Rate * float64(time.Second))

@@ -58,9 +58,9 @@ func (p *WriteFullState) Fit(Limits) string {
 	return p.limitSubjects(max(1, maxStateSubjects/p.Streams))
 }
 
-// withinLimits returns a copy of the probe as it runs, and a caveat or "". The copy has at most
+// limitedCopy returns the configuration that actually runs, and a caveat or "". The copy has at most
 // maxStateSubjects, and messages small enough for a stream to hold one per subject, with their headers.
-func (p *WriteFullState) withinLimits() (limited WriteFullState, caveat string) {
+func (p *WriteFullState) limitedCopy() (limited WriteFullState, caveat string) {
 	const maxPayloadBytes = maxStoreBytes / 4 // of all messages of a stream
 	limited = *p
 	caveat = limited.limitSubjects(maxStateSubjects)
@@ -75,7 +75,7 @@ func (p *WriteFullState) Info() Info {
 		stateBytesPerSubject = 32
 		memoryPerSubject     = 1024
 	)
-	limited, _ := p.withinLimits()
+	limited, _ := p.limitedCopy()
 	totalSubjects := int64(limited.Streams) * int64(limited.Subjects)
 	info := limited.stateInfo(int64(limited.Subjects) * int64(limited.Size))
 	info.Metrics = []metrics.Metric{metrics.WriteFullState, metrics.StateSize}
@@ -87,7 +87,7 @@ func (p *WriteFullState) Info() Info {
 
 // Run implements Probe.
 func (p *WriteFullState) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	limited, caveat := p.withinLimits()
+	limited, caveat := p.limitedCopy()
 	rounds, err := limited.withPrefilledStores(ctx, env, limited.Subjects, measureStateWrites)
 	if caveat != "" && len(rounds) > 0 {
 		rounds[0].Warnings = append(rounds[0].Warnings, caveat)

@@ -26,14 +26,16 @@ const (
 
 // Info implements Probe.
 func (p *WriteFullStateStall) Info() Info {
-	info := p.stateInfo(dirtyBytes + 2*int64(p.Size))
+	payloadBytes := dirtyBytes + 2*int64(p.Size) // the prefill and makeDirty each store at least one message
+	info := p.stateInfo(payloadBytes)
 	info.Metrics = []metrics.Metric{metrics.WriteFullStateStall, metrics.StateSize}
 	return info
 }
 
 // Run implements Probe.
 func (p *WriteFullStateStall) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	return p.withPrefilledStores(ctx, env, 0, p.measureDuringSyncs)
+	const subjects = 0
+	return p.withPrefilledStores(ctx, env, subjects, p.measureDuringSyncs)
 }
 
 // measureDuringSyncs syncs one stream after another, and writes its state file meanwhile.

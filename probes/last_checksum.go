@@ -47,8 +47,8 @@ func (p *LastChecksum) Info() Info {
 			metrics.LastChecksum, metrics.LastChecksumDisk, metrics.LastChecksumBatch,
 		},
 		Footprint: Footprint{Bytes: stored + files*fileBlockBytes + serverBytes, Files: files + serverFiles},
-		Memory:    2 * stored, // the cold and the warm read
-		Overhead:  2*grace + closeTimeout + prefillTime(stored),
+		Memory:    2 * stored,                                   // the cold and the warm read
+		Overhead:  2*grace + closeTimeout + prefillTime(stored), // the cold and the warm read each get a grace
 
 		BoundedSyncs: stored <= sequentialSyncBytes,
 		NeedsCanary:  p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
@@ -70,15 +70,19 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error
 		coldReads:      env.Meter.Counter(activity.Operations, 1),
 	}
 	stopCounter := r.coldReads.Start()
+	const (
+		discard = false
+		record  = true
+	)
 	warmupEnd := time.Now().Add(env.Warmup)
 	for err == nil && time.Now().Before(warmupEnd) {
-		err = r.readColdAndWarm(ctx, false)
+		err = r.readColdAndWarm(ctx, discard)
 	}
 
 	sampler := env.StartSampler()
 	r.start = time.Now()
 	for err == nil && (r.pairs == 0 || time.Since(r.start) < env.Duration) {
-		err = r.readColdAndWarm(ctx, true)
+		err = r.readColdAndWarm(ctx, record)
 	}
 	stopCounter()
 	stats := sampler.Stop()

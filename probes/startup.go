@@ -31,7 +31,7 @@ const startupTimeout = 2 * time.Minute
 // Info implements Probe.
 func (p *Startup) Info() Info {
 	assets := newAssetSample(p.Workload, maxSampledAssets).footprint()
-	pilot := assets // at most as large, and kept while the second sample is built
+	pilot := assets // the first sample of timeAssets is at most as large, and is kept while the second is built
 	info := Info{
 		Metrics:    []metrics.Metric{metrics.Startup, metrics.StartupCached},
 		Footprint:  assets.Plus(pilot).Plus(storeSampleFootprint(p.Workload)),
@@ -39,11 +39,14 @@ func (p *Startup) Info() Info {
 		Overhead:   startupTimeout + 2*closeTimeout,
 		ParallelIO: groupCreateConcurrency,
 	}
-	if p.Workload.StoreSize() > 0 {
+	if p.knowsStoreSize() {
 		info.Metrics = append(info.Metrics, metrics.CrashRecovery, metrics.CrashRecoveryCached, metrics.FullScan)
 	}
 	return info
 }
+
+// knowsStoreSize reports whether the workload determines how many bytes its streams hold.
+func (p *Startup) knowsStoreSize() bool { return p.Workload.StoreSize() != 0 }
 
 // startupSeconds is the time that a part of a start takes, with a cold and with a warm page cache.
 type startupSeconds struct{ cold, cached float64 }
@@ -81,37 +84,38 @@ func (p *Startup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 //	crash recovery = assets + rebuilt indexes + duplicate windows
 func (p *Startup) measure(ctx context.Context, env *Env, stores *storeSampler) ([]measure.Measurement, error) {
 	w := p.Workload
-	assets, err := p.timeAssets(ctx, env, stores)
+	assetTime, err := p.timeAssets(ctx, env, stores)
 	if err != nil {
 		return nil, err
 	}
-	index, err := stores.extrapolate(ctx, keyIndexes(w), openClean)
+	indexTime, err := stores.extrapolate(ctx, keyIndexes(w), openClean)
 	if err != nil {
 		return nil, fmt.Errorf("read the keys: %w", err)
 	}
 	windows := duplicateWindows(w)
-	window, err := stores.extrapolate(ctx, windows, scanStore)
+	windowTime, err := stores.extrapolate(ctx, windows, scanStore)
 	if err != nil {
 		return nil, fmt.Errorf("read the duplicate window: %w", err)
 	}
-	clean := assets.plus(index).plus(window)
+	clean := assetTime.plus(indexTime).plus(windowTime)
 	measured := []measure.Measurement{
 		measure.Value(metrics.Startup, clean.cold),
 		measure.Value(metrics.StartupCached, clean.cached),
 	}
-	if w.StoreSize() == 0 {
+	if !p.knowsStoreSize() {
 		return measured, nil
 	}
 
-	rebuild, err := stores.extrapolate(ctx, wholeStores(w), openCrashed)
+	rebuildTime, err := stores.extrapolate(ctx, wholeStores(w), openCrashed)
 	if err != nil {
 		return nil, fmt.Errorf("recover from a crash: %w", err)
 	}
 	// The rebuild has just read the duplicate windows, so they are cached if they fit into memory.
-	if env.FreeMemory == nil || sampleGroupBytes(windows) < float64(env.FreeMemory()) {
-		window.cold = window.cached
+	windowsFitMemory := env.FreeMemory == nil || sampleGroupBytes(windows) < float64(env.FreeMemory())
+	if windowsFitMemory {
+		windowTime.cold = windowTime.cached
 	}
-	crash := assets.plus(rebuild).plus(window)
+	crash := assetTime.plus(rebuildTime).plus(windowTime)
 	fullScan, err := stores.extrapolate(ctx, []sampleGroup{largestStream(w)}, scanStore)
 	if err != nil {
 		return nil, fmt.Errorf("scan a stream: %w", err)

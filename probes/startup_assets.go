@@ -84,7 +84,7 @@ func (p *Startup) timeAssets(ctx context.Context, env *Env, stores *storeSampler
 }
 
 // timeAssetSample builds a server with almost empty streams in dir, times its start with a cold page cache,
-// and scales that time up to the workload. It uses the key of stores, and replaces its eviction result.
+// and scales that time up to the workload. It encrypts with stores.key, and overwrites stores.cache.
 //
 // A start has fsyncs even with a warm cache, so the CPU time of the cold start stands in for the cached time.
 func (p *Startup) timeAssetSample(
@@ -100,7 +100,8 @@ func (p *Startup) timeAssetSample(
 	if err != nil {
 		return startupSeconds{}, err
 	}
-	sampler := sampling.StartSampler("")
+	const noDevice = "" // only the CPU usage and the elapsed time are needed
+	sampler := sampling.StartSampler(noDevice)
 	err = node.start(ctx)
 	stats, elapsed := sampler.Lap()
 	seconds := startupSeconds{cold: elapsed.Seconds() * sample.scale(p.Workload)}

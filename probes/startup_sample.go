@@ -17,8 +17,9 @@ import (
 	"storebench/results/measure"
 )
 
-// A sample starts at minSampleBytes. It grows by the factor sampleGrowth, up to maxSampleBytes, for as long
-// as writing and reading it takes less than sampleGrowthTime.
+// A sample is a small copy of the streams, on which a part of a start is timed. It starts at minSampleBytes. It
+// grows by the factor sampleGrowth, up to maxSampleBytes, for as long as writing and reading it takes less than
+// sampleGrowthTime.
 const (
 	minSampleBytes   = 8 << 20
 	maxSampleBytes   = 128 << 20
@@ -99,7 +100,8 @@ func scanStore(s sampleStore) error {
 	reader.Seek(1)
 	for {
 		seq, _, err := reader.Next()
-		if err != nil || seq == 0 {
+		atEnd := seq == 0
+		if err != nil || atEnd {
 			return errors.Join(err, store.Abandon())
 		}
 	}

@@ -41,10 +41,12 @@ const (
 	maxThroughputFiles = 128
 
 	throughputReaders = 4
+	// readGrace is how long the reads may continue after their planned time.
+	readGrace = 2 * grace
 )
 
-// files returns the number of files to keep. Once that many exist, each new file replaces the oldest.
-func (p *Throughput) files() int {
+// fileCount returns the number of files to keep. Once that many exist, each new file replaces the oldest.
+func (p *Throughput) fileCount() int {
 	if p.Overwrite {
 		return throughputReaders
 	}
@@ -53,14 +55,14 @@ func (p *Throughput) files() int {
 
 // Info implements Probe.
 func (p *Throughput) Info() Info {
-	files := int64(p.files())
+	files := int64(p.fileCount())
 	return Info{
 		Metrics: []metrics.Metric{
 			metrics.WriteThroughput, metrics.ReadThroughput, metrics.ThroughputShare, metrics.SequentialFsync,
 			metrics.TotalThroughputShare, metrics.WarmupWait,
 		},
 		Footprint:    Footprint{Bytes: files * sequentialSyncBytes, Files: files},
-		Overhead:     3 * grace,
+		Overhead:     grace + readGrace, // for the writes, and for the reads
 		BoundedSyncs: true,
 		NeedsCanary:  true,
 	}
@@ -86,8 +88,8 @@ func (p *Throughput) Grow(bytes int64) {
 func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	ring := &fileRing{Throughput: p, env: env, chunks: newChunkSource()}
 	defer ring.chunks.close()
-	written, err := ring.measureWrites(ctx)
-	rounds := measure.Rounds{written}
+	writeRound, err := ring.measureWrites(ctx)
+	rounds := measure.Rounds{writeRound}
 	if err != nil {
 		return rounds, err
 	}
@@ -95,7 +97,7 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	start := time.Now()
 	rate, err := readThroughput(ctx, env, ring.oldestFirst(), os.Open)
 	stats := sampler.Stop()
-	if rate > 0 {
+	if readAnything := rate > 0; readAnything {
 		read := measure.Value(metrics.ReadThroughput, rate)
 		rounds = append(rounds, measure.NewRound(start, time.Since(start), stats, read))
 	}
@@ -162,12 +164,12 @@ type fileRing struct {
 
 // path returns the path of file n, counted from 0 in the order of writing.
 func (r *fileRing) path(n int) string {
-	return filepath.Join(r.env.Dir, fmt.Sprintf("block-%d", n%r.files()))
+	return filepath.Join(r.env.Dir, fmt.Sprintf("block-%d", n%r.fileCount()))
 }
 
 // oldestFirst returns the paths of the files in the order in which they were last written.
 func (r *fileRing) oldestFirst() (paths []string) {
-	oldest := max(0, r.written-r.files())
+	oldest := max(0, r.written-r.fileCount())
 	for n := oldest; n < r.written; n++ {
 		paths = append(paths, r.path(n))
 	}
@@ -233,7 +235,7 @@ type writeProgress struct {
 
 // addFile records a file that was written and synced. The first file may have begun during the warm-up.
 func (w *writeProgress) addFile(begin, end time.Duration) {
-	if w.synced == 0 {
+	if firstFile := w.synced == 0; firstFile {
 		w.midTime = begin
 	}
 	w.synced += sequentialSyncBytes
@@ -265,7 +267,7 @@ func readThroughput(
 		return 0, nil
 	}
 	readTime := env.Duration / 4
-	ctx, cancel := context.WithTimeoutCause(ctx, readTime+2*grace, ErrAborted)
+	ctx, cancel := context.WithTimeoutCause(ctx, readTime+readGrace, ErrAborted)
 	defer cancel()
 	readers := &fileReaders{
 		open:    open,
