@@ -42,12 +42,14 @@ var conditions = map[Condition]func(workload.Workload) bool{
 // Holds reports whether c applies to w.
 func (c Condition) Holds(w workload.Workload) bool {
 	test, found := conditions[c]
-	if !found {
+	if !found { // the empty Condition
 		return true
 	}
 	return test(w)
 }
 
+// hasSyncedReplicas reports whether w has a replicated stream that gets messages and acks them only after an
+// fsync.
 func hasSyncedReplicas(w workload.Workload) bool {
 	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
 		return g.Replicated() && g.Rate > 0 && w.Server.WaitsForFsync(g)

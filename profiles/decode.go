@@ -27,7 +27,8 @@ func decode(file string, data []byte) (*Profile, *yaml.Node, error) {
 	if err := yaml.Unmarshal(data, &doc); err != nil {
 		return nil, nil, yamlError(file, err)
 	}
-	if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
+	isEmpty := len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null"
+	if isEmpty {
 		const empty = "the profile is empty; `storebench profiles show raft` prints one to start from"
 		return nil, nil, &fileError{file: file, err: errors.New(empty)}
 	}
@@ -234,8 +235,9 @@ func rewordTypeError(message string) string {
 // describeType returns what a value of the named Go type looks like in a profile.
 func describeType(name string) string {
 	keys := keysOf(name)
+	isSection := len(keys) > 0
 	switch {
-	case len(keys) > 0:
+	case isSection:
 		return "a mapping with keys such as " + keys[0]
 	case strings.HasPrefix(name, "[]"):
 		return "a list"

@@ -81,7 +81,7 @@ func readVersioned(name, wantID string) (Source, error) {
 	if err != nil {
 		return source, err
 	}
-	// Read only returns the text, so a parse error is left to Source.Parse.
+	// Ignore a parse error: the caller gets it when it parses the source.
 	if p, err := source.Parse(); err == nil && p.ID() != wantID {
 		return source, fmt.Errorf("profile %s is not in this release of storebench, which has %s", wantID, p.ID())
 	}
@@ -218,7 +218,8 @@ func normalizeWorkload(w *workload.Workload, node *yaml.Node) {
 	written := w.Clone()
 	w.Normalize()
 	for i, g := range written.Streams {
-		if descendant(node, "streams", strconv.Itoa(i), "count") != nil {
+		hasExplicitCount := descendant(node, "streams", strconv.Itoa(i), "count") != nil
+		if hasExplicitCount {
 			w.Streams[i].Count = g.Count
 		}
 	}

@@ -30,8 +30,8 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 		return append(thresholds, override)
 	}
 
-	// Why describes the impact of failing the old threshold. It stays true only if every value that fails the
-	// override fails the old threshold too.
+	// Copy the Why of an old threshold that is at least as strict. That text describes the impact of failing
+	// the old threshold, so it stays true only if every value that fails the override fails the old one too.
 	atLeastAsStrict := func(old Threshold) bool {
 		return override.comparableTo(old) && !override.stricterThan(old, rate)
 	}
@@ -39,6 +39,7 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 		override.Why = thresholds[i].Why
 	}
 
+	// Remove the old thresholds, except for the stricter warnings that Override describes.
 	tightensAny := slices.ContainsFunc(thresholds, func(old Threshold) bool {
 		return override.comparableTo(old) && !old.stricterThan(override, rate)
 	})

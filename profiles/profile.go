@@ -68,8 +68,11 @@ func (p *Profile) YAML(unknownRates ...int) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("write profile %s: %w", p.Name, err)
 	}
-	// A semaphore of 0 stands for the version's default. It is needed only to override an inherited size.
-	if p.Workload.Server.Semaphore == 0 && extended.Workload.Server.Semaphore == 0 {
+	// Leave out "max_concurrent_io: 0", the default of the server's version, unless it has to override a size
+	// that the extended profile sets.
+	usesDefaultSemaphore := p.Workload.Server.Semaphore == 0
+	inheritsSemaphore := extended.Workload.Server.Semaphore != 0
+	if usesDefaultSemaphore && !inheritsSemaphore {
 		deleteKey(descendant(&root, "workload", "server"), "max_concurrent_io")
 	}
 	groups := descendant(&root, "workload", "streams")
@@ -106,14 +109,16 @@ func (p *Profile) validate() []*workload.FieldError {
 	v.Require(time.Duration(p.Duration) >= MinDuration, "duration", "must be at least %v, such as 80s", MinDuration)
 	v.Require(len(p.Steps) > 0, "steps", "must have at least one step")
 	for i, name := range p.Steps {
-		v.Require(!slices.Contains(p.Steps[:i], name), fmt.Sprintf("steps[%d]", i), "is listed twice")
+		isRepeated := slices.Contains(p.Steps[:i], name)
+		v.Require(!isRepeated, fmt.Sprintf("steps[%d]", i), "is listed twice")
 	}
 	for _, invalid := range p.Workload.Validate() {
-		v.Require(false, "workload."+invalid.Field, "%s", invalid.Reason)
+		v.Errors = append(v.Errors, &workload.FieldError{Field: "workload." + invalid.Field, Reason: invalid.Reason})
 	}
 	for i, t := range p.Thresholds {
 		earlier := slices.IndexFunc(p.Thresholds[:i], t.replaces)
-		v.Require(earlier < 0, fmt.Sprintf("thresholds[%d]", i), "%s duplicates thresholds[%d]", t.ID(), earlier)
+		isUnique := earlier < 0
+		v.Require(isUnique, fmt.Sprintf("thresholds[%d]", i), "%s duplicates thresholds[%d]", t.ID(), earlier)
 	}
 	return v.Errors
 }

@@ -76,7 +76,8 @@ func ParseThreshold(text string) (Threshold, error) {
 	number := parts[4]
 	unit := parts[5]
 
-	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") { // --json writes p99.9 as p999
+	// Accept p999 for p99.9, and p9999 for p99.99, because --json writes p99.9 as p999.
+	if strings.HasPrefix(stat, "p999") && !strings.Contains(stat, ".") {
 		stat = "p99." + strings.TrimPrefix(stat, "p99")
 	}
 	var err error
@@ -121,8 +122,9 @@ func (t Threshold) checkOp() error {
 
 // checkMetric returns an error unless the metric of t exists, and fits the statistic, operator and unit of t.
 func (t Threshold) checkMetric() error {
+	isKnown := t.Metric.Order() >= 0
 	switch {
-	case t.Metric.Order() < 0:
+	case !isKnown:
 		return unknownMetric(t.Metric)
 	case !t.Metric.Is(metrics.Histogram) && t.Stat.Name != StatValue:
 		return fmt.Errorf("%s is a single value; remove .%s", t.Metric, t.Stat)
@@ -151,7 +153,7 @@ func (t Threshold) hasValidUnit() bool {
 	switch {
 	case t.Unit == want:
 		return true
-	case t.Unit == "":
+	case t.Unit == "": // a plain number
 		return want == units.Count || want == units.PerSecond
 	}
 	return t.Relative() && t.IsMessageRate()

@@ -184,7 +184,7 @@ func (s Server) blockLoad(g StreamGroup) float64 {
 // requiredSpace returns Demand.Space.
 func (w Workload) requiredSpace() float64 {
 	allocated := float64(Sum(w, StreamGroup.Allocation))
-	if allocated <= 0 {
+	if allocated <= 0 { // no group has a known size
 		return 0
 	}
 	smallFiles := float64(w.StreamCount()+w.ConsumerCount()) * assetSize
@@ -242,7 +242,7 @@ func (l *writeLoad) add(s Server, g StreamGroup) {
 	l.otherFsyncs += maintenanceRate * maintenanceFsyncs
 
 	// Erases and staged batches are synced in every mode.
-	l.syncedWrites += g.EraseRate + g.stagedBatches()*stagingFsyncs
+	l.syncedWrites += g.EraseRate + g.stagedBatchRate()*stagingFsyncs
 	l.newFiles += g.EraseRate
 
 	if s.WaitsForFsync(g) {
@@ -257,11 +257,11 @@ func (l *writeLoad) addSyncAlways(s Server, g StreamGroup) {
 	case s.GroupCommit(g): // only the Raft log is synced, in batches
 		l.syncedWrites += min(appends, float64(g.Count)*maxBatchRate)
 	case g.Replicated(): // each append is synced twice: in the Raft log, then in the stream
-		l.syncedWrites += 2*appends + g.ackRemovals()
-		l.newFiles += g.ackRemovals()
+		l.syncedWrites += 2*appends + g.ackRemovalRate()
+		l.newFiles += g.ackRemovalRate()
 	default:
-		l.syncedWrites += appends + g.ackRemovals()
-		l.newFiles += g.ackRemovals()
+		l.syncedWrites += appends + g.ackRemovalRate()
+		l.newFiles += g.ackRemovalRate()
 	}
 	l.syncedWrites += g.consumerLogFsyncRate()
 
@@ -280,14 +280,16 @@ func (s Server) dataThroughput(g StreamGroup) float64 {
 	}
 	// Data that is deleted before its writeback never reaches the disk, so a higher rate can write less. The
 	// model uses the most that any rate up to g.Rate writes: the whole log or stream once per DirtyAge.
-	if dirtySeconds := s.DirtyAge(g).Seconds(); dirtySeconds > 0 {
+	dirtySeconds := s.DirtyAge(g).Seconds()
+	waitsForWriteback := dirtySeconds > 0 // otherwise, every write is synced at once
+	if waitsForWriteback {
 		logBytes = min(logBytes, float64(g.Count)*snapshotBytes/dirtySeconds)
 		// The cap does not apply to a KV bucket, where one old key keeps a whole block alive.
 		if size, known := g.FullSize(); known && g.Config.Kind() != KindKV {
 			streamBytes = min(streamBytes, float64(size)/dirtySeconds)
 		}
 	}
-	stagedBytes := g.stagedBatches() * float64(g.BatchSize()*g.RecordSize())
+	stagedBytes := g.stagedBatchRate() * float64(g.BatchSize()*g.RecordSize())
 	rewrittenBytes := g.EraseRate * g.erasedBlockSize()
 	return streamBytes + logBytes + stagedBytes + rewrittenBytes
 }
@@ -328,8 +330,8 @@ func (g StreamGroup) updateRate(c ConsumerGroup) float64 {
 	return updatesPerMessage * receivedShare * g.Rate / float64(g.Count)
 }
 
-// ackRemovals returns the messages per second that acks remove.
-func (g StreamGroup) ackRemovals() float64 {
+// ackRemovalRate returns the messages per second that acks remove.
+func (g StreamGroup) ackRemovalRate() float64 {
 	if g.Config.RemovesOnAck() && g.ConsumerCount() > 0 {
 		return g.Rate
 	}
@@ -341,7 +343,8 @@ func (g StreamGroup) ackRemovals() float64 {
 // half full on average.
 func (g StreamGroup) erasedBlockSize() float64 {
 	record := float64(g.RecordSize())
-	if g.EraseRate >= g.Rate || g.ackRemovals() > 0 {
+	removesEveryMessage := g.EraseRate >= g.Rate || g.ackRemovalRate() > 0
+	if removesEveryMessage {
 		return record
 	}
 	fullBlock := float64(mediumBlock)
@@ -354,9 +357,9 @@ func (g StreamGroup) erasedBlockSize() float64 {
 	return max(record, fullBlock/2)
 }
 
-// stagedBatches returns the atomic batches per second that are staged on the volume. A replicated
+// stagedBatchRate returns the atomic batches per second that are staged on the volume. A replicated
 // stream stages them in memory.
-func (g StreamGroup) stagedBatches() float64 {
+func (g StreamGroup) stagedBatchRate() float64 {
 	if g.AtomicBatch == 0 || g.Replicated() {
 		return 0
 	}
@@ -375,9 +378,9 @@ func (s Server) syncedAppendRate(g StreamGroup) float64 {
 // SerialFsyncs returns the fsyncs per second for which each stream of g waits one after another. Their rate
 // is limited by the volume's latency, however many IOPS it has.
 func (s Server) SerialFsyncs(g StreamGroup) float64 {
-	serial := g.EraseRate + g.stagedBatches()*stagingFsyncs
+	serial := g.EraseRate + g.stagedBatchRate()*stagingFsyncs
 	if s.SyncsEachMessage(g) {
-		serial += s.syncedAppendRate(g) + g.ackRemovals()
+		serial += s.syncedAppendRate(g) + g.ackRemovalRate()
 	}
 	return serial / float64(g.Count)
 }

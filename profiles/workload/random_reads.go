@@ -94,7 +94,8 @@ func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 	if !known {
 		size = largestSize
 	}
-	if g.WorkingSet > 0 {
+	isSetByUser := g.WorkingSet > 0
+	if isSetByUser {
 		return min(size, g.WorkingSet), true
 	}
 	return units.Size(float64(size) * g.historyShare()), known
@@ -208,7 +209,8 @@ func setMissRatios(groups []RandomReads, cacheBytes float64) {
 		}
 		return touched > cacheBytes
 	}
-	if !overflowsWithin(longestSeconds) {
+	everythingFits := !overflowsWithin(longestSeconds)
+	if everythingFits {
 		return
 	}
 	const negligible = 1e-9
@@ -269,6 +271,7 @@ func (w Workload) MemoryToCache() (memory float64, known bool) {
 		}
 		cache += w.Server.randomReads(g).aged().WorkingSet
 	}
+	// Add the heap of loaded blocks, which takes blockHeap or maxHeapShare of the sum, whichever is less.
 	cacheAndHeap := min(cache/(1-maxHeapShare), cache+w.blockHeap())
 	indexes := float64(Sum(w, StreamGroup.IndexMemory))
 	return cacheAndHeap + indexes, true

@@ -134,7 +134,12 @@ func (s Schema) Apply(g *StreamGroup, settings Settings) error {
 				return fmt.Errorf("%s: %w", key, err)
 			}
 		case slices.Contains(s.notCovered, key):
-			g.setNotCovered(s.name+" "+key, addsIO(key, settings[key]))
+			name := s.name + " " + key
+			if addsIO(key, settings[key]) {
+				g.addNotCovered(name)
+			} else {
+				g.removeNotCovered(name)
+			}
 		case !slices.Contains(s.ignored, key):
 			return fmt.Errorf("unknown key %q (%s)", key, s.hint(key))
 		}
@@ -171,8 +176,9 @@ func jsonFields(config any) Settings {
 // is the part of g that the schema describes. Invalid fields stay unchanged, for Validate to report.
 func (s Schema) normalize(g *StreamGroup, config any) {
 	for key, value := range jsonFields(config) {
-		if s.check(key, value) == nil {
-			_ = s.applied[key](g, value) // check has accepted the value
+		isValid := s.check(key, value) == nil
+		if isValid {
+			_ = s.applied[key](g, value)
 		}
 	}
 }
@@ -220,23 +226,29 @@ func addsIO(key, value string) bool {
 		// wrote 3.5 times as many bytes as the model (one run).
 		const serverDefault = 1000
 		pending, err := strconv.Atoi(value)
-		return err != nil || pending < 0 || pending > serverDefault
+		unlimited := pending < 0
+		return err != nil || unlimited || pending > serverDefault
 	}
 	zeroValues := []string{"", "false", "0", "0s", "null", "[]"}
 	return !slices.Contains(zeroValues, strings.ToLower(value))
 }
 
-// setNotCovered adds a name to g.NotCovered, or removes the name if add is false. It builds a new sorted
-// slice, so copies of g are not affected.
-func (g *StreamGroup) setNotCovered(name string, add bool) {
+// addNotCovered adds a name to g.NotCovered, unless it is there already. It builds a new sorted slice, so
+// copies of g are not affected.
+func (g *StreamGroup) addNotCovered(name string) {
+	g.removeNotCovered(name)
+	g.NotCovered = append(g.NotCovered, name)
+	slices.Sort(g.NotCovered)
+}
+
+// removeNotCovered removes a name from g.NotCovered. It builds a new sorted slice, so copies of g are not
+// affected.
+func (g *StreamGroup) removeNotCovered(name string) {
 	var names []string
 	for _, other := range g.NotCovered {
 		if other != name {
 			names = append(names, other)
 		}
-	}
-	if add {
-		names = append(names, name)
 	}
 	slices.Sort(names)
 	g.NotCovered = names
@@ -304,6 +316,7 @@ func setMaxAge(g *StreamGroup, value string) error {
 	return setAge(&g.Config.MaxAge, value, "unlimited")
 }
 
+// setDuplicateWindow sets the duplicate window of the streams. It stores the default window as 0.
 func setDuplicateWindow(g *StreamGroup, value string) error {
 	window := &g.Config.DuplicateWindow
 	err := setAge(window, value, "the default")
@@ -322,7 +335,7 @@ func setReplicas(field *int, value string) error {
 	return nil
 }
 
-// setStreamReplicas reads 0 as 1, like nats-server.
+// setStreamReplicas sets the replicas of the streams. Like nats-server, it takes 0 to mean 1.
 func setStreamReplicas(g *StreamGroup, value string) error {
 	if err := setReplicas(&g.Replicas, value); err != nil {
 		return err
@@ -331,6 +344,7 @@ func setStreamReplicas(g *StreamGroup, value string) error {
 	return nil
 }
 
+// checkStorage is a setter that stores nothing: it only rejects any storage but file.
 func checkStorage(_ *StreamGroup, value string) error {
 	if !strings.EqualFold(value, "file") {
 		return errors.New("expected file; a stream in memory stores no messages on the volume")

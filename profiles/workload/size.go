@@ -69,6 +69,7 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	c := g.Config
 	record := float64(g.RecordSize())
 	streams := float64(g.Count)
+	erasesEveryMessage := g.Rate > 0 && g.keptRate() == 0
 	limits := []struct {
 		basis SizeBasis
 		isSet bool
@@ -78,14 +79,15 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 		{ByMaxMsgs, c.MaxMsgs > 0, streams * float64(c.MaxMsgs) * record},
 		{ByMaxAge, c.MaxAge > 0, g.KeptBytes(time.Duration(c.MaxAge))},
 		{ByKeys, c.MaxMsgsPerSubject > 0, g.fullHistoryBytes()},
-		{ByDeletes, g.Rate > 0 && g.keptRate() == 0, 0},
+		{ByDeletes, erasesEveryMessage, 0},
 	}
 	for _, limit := range limits {
 		if !limit.isSet {
 			continue
 		}
 		allowed := cappedSize(limit.bytes)
-		if basis == Unbounded || allowed < size {
+		isFirstLimit := basis == Unbounded
+		if isFirstLimit || allowed < size {
 			size = allowed
 			basis = limit.basis
 		}
@@ -105,6 +107,7 @@ func (g StreamGroup) FullSize() (size units.Size, known bool) {
 	if basis == ByStored || !g.drainedByConsumers() {
 		return size, basis != Unbounded
 	}
+	// A queue holds only the messages that its slowest consumers have not acked yet.
 	var longestLag units.Duration
 	for _, consumers := range g.Consumers {
 		longestLag = max(longestLag, consumers.Lag)
@@ -194,6 +197,10 @@ func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 
 // BlockSize returns the block size in bytes that the server chooses for the streams of g
 // (autoTuneFileStorageBlockSize in nats-server's stream.go, and dynBlkSize in filestore.go).
+//
+// A stream with max_bytes or max_msgs gets one of three sizes, selected by a quarter of the stream's estimated
+// size: large if the quarter holds a large block, medium if it holds at least the smallest block, and
+// otherwise the smallest. The block size of any other stream depends on its kind and on encryption.
 func (s Server) BlockSize(g StreamGroup) int64 {
 	const (
 		smallest   = 32_000  // FileStoreMinBlkSize
@@ -202,20 +209,24 @@ func (s Server) BlockSize(g StreamGroup) int64 {
 		large      = 8 << 20 // defaultLargeBlockSize
 		maxPayload = 1 << 20 // the default max_payload
 	)
-	// A stream with a limit gets a block size near a quarter of its estimated size.
-	estimate := float64(g.Config.MaxBytes)
-	if estimate == 0 {
-		estimate = float64(g.Config.MaxMsgs) * maxPayload
+	estimatedSize := float64(g.Config.MaxBytes)
+	if estimatedSize == 0 {
+		estimatedSize = float64(g.Config.MaxMsgs) * maxPayload
 	}
-	quarter := estimate / 4
-	switch {
-	case quarter >= large:
-		return large
-	case quarter >= smallest:
-		return medium
-	case quarter > 0:
+	hasSizeLimit := estimatedSize > 0
+	if hasSizeLimit {
+		quarter := estimatedSize / 4
+		switch {
+		case quarter >= large:
+			return large
+		case quarter >= smallest:
+			return medium
+		}
 		return smallest
-	case g.Config.MaxMsgsPerSubject > 0:
+	}
+
+	switch {
+	case g.Config.MaxMsgsPerSubject > 0: // a KV bucket
 		return medium
 	case s.Encrypted():
 		return encrypted

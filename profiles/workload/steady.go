@@ -33,13 +33,15 @@ func (g StreamGroup) DeletesOldest() bool {
 // ColdMessageRate returns the msg/s at which the consumers of c move through the cold blocks of one of their
 // streams. It is 0 if they read from the page cache.
 func (g StreamGroup) ColdMessageRate(c ConsumerGroup) float64 {
+	isBucket := g.Config.MaxMsgsPerSubject > 0
+	lagsBehindWriteback := time.Duration(c.Lag) >= WritebackAge
 	switch {
-	case g.StaysInPageCache(), g.Config.MaxMsgsPerSubject > 0, c.Count == 0:
+	case g.StaysInPageCache(), isBucket, c.Count == 0:
 		return 0
-	case time.Duration(c.Lag) >= WritebackAge:
+	case lagsBehindWriteback: // the consumers read as fast as their stream grows
 		return g.Rate / float64(g.Count)
 	}
-	return c.ReplayRate / float64(g.streamsReadBy(c))
+	return c.ReplayRate / float64(g.streamsReadBy(c)) // 0 unless the consumers replay
 }
 
 // streamsReadBy returns the number of streams of g that have a consumer of c.
@@ -122,8 +124,9 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 
 	// Decide how much of the oldest block is left, and whether the run gets past it.
 	fastest := readers.fastestRate()
-	leftInBlock := stream.phase * float64(perBlock) // messages
-	if position == 0 && group == w.groupWithMostColdReads() {
+	leftInBlock := stream.phase * float64(perBlock)                             // messages
+	loadsColdBlockEarly := position == 0 && group == w.groupWithMostColdReads() // see firstColdLoadSeconds
+	if loadsColdBlockEarly {
 		leftInBlock = min(leftInBlock, fastest*firstColdLoadSeconds)
 	}
 	reachesNextBlock := leftInBlock < fastest*horizon.Seconds()
@@ -141,7 +144,8 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	if g.DeletesOldest() {
 		state.Limit = max(retained, g.BatchSize())
 	}
-	readers.placeCursors(1+state.Skipped, retained)
+	oldestSeq := 1 + state.Skipped
+	readers.placeCursors(oldestSeq, retained)
 	state.Dirty, state.DirtyFor = stream.dirtyTail(w.Server.DirtyAge(g), perBlock, retained)
 	return state
 }
@@ -207,8 +211,9 @@ func (s steadyStream) cursors() []Cursor {
 	return cursors
 }
 
-// coldReaders returns the stream's cold readers, with ranges that lack the extra block. The readers point to
-// the elements of cursors.
+// coldReaders returns the stream's cold readers: retention, and each consumer group that reads old messages.
+// Their ranges do not yet include the one block that SteadyState may add. The readers point to the elements of
+// cursors.
 func (s steadyStream) coldReaders(cursors []Cursor) coldReaders {
 	published := s.messagesIn(ColdAge, s.rate)
 	var readers coldReaders
@@ -217,7 +222,8 @@ func (s steadyStream) coldReaders(cursors []Cursor) coldReaders {
 	}
 	for i := range cursors {
 		cursor := &cursors[i]
-		if cursor.Rate > 0 {
+		readsOldMessages := cursor.Rate > 0
+		if readsOldMessages {
 			readers = append(readers, coldReader{rate: cursor.Rate, rangeSize: published + cursor.Span, cursor: cursor})
 		}
 	}
@@ -291,7 +297,8 @@ func (readers coldReaders) placeCursors(firstSeq, retained int64) {
 	total := max(1, readers.totalRange())
 	var offset int64 // of the current range, before scaling
 	for _, r := range readers {
-		if r.cursor != nil {
+		isConsumerGroup := r.cursor != nil
+		if isConsumerGroup {
 			scaledOffset := int64(float64(offset) * float64(retained) / float64(total))
 			r.cursor.Start = uint64(firstSeq + scaledOffset)
 		}

@@ -75,14 +75,16 @@ func (w Workload) Validate() []*FieldError {
 	v.checkServer(w.Server)
 	for i, g := range w.Streams {
 		path := fmt.Sprintf("streams[%d]", i)
-		if len(w.Streams) > 1 || g.Name != "" {
+		needsName := len(w.Streams) > 1
+		if needsName || g.Name != "" {
 			taken := slices.ContainsFunc(w.Streams[:i], func(other StreamGroup) bool { return other.Name == g.Name })
 			v.Require(groupName.MatchString(g.Name) && !taken, path+".name",
 				"must be unique, with up to 32 letters, digits, dots, dashes or underscores")
 		}
 		earlierErrors := len(v.Errors)
 		v.checkGroup(path+".", g)
-		if len(v.Errors) == earlierErrors { // conflicts are meaningful only between valid fields
+		fieldsAreValid := len(v.Errors) == earlierErrors
+		if fieldsAreValid { // conflicts are meaningful only between valid fields
 			conflict := g.conflict()
 			v.Require(conflict == "", path, "%s", conflict)
 		}
@@ -174,6 +176,7 @@ func (g StreamGroup) conflict() string {
 func (g StreamGroup) consumerConflict(c ConsumerGroup) string {
 	workQueue := g.Config.Retention == RetentionWorkQueue
 	replicas := cmp.Or(c.Config.Replicas, g.Replicas)
+	acksExplicitly := c.Config.AckPolicy == "" // Normalize stores the default as ""
 	switch {
 	case workQueue && c.Fanout > 1:
 		return fmt.Sprintf("fan-out %v: a work queue delivers each message to one consumer", c.Fanout)
@@ -183,7 +186,7 @@ func (g StreamGroup) consumerConflict(c ConsumerGroup) string {
 		return "consumers have either a lag or a replay_rate: make two groups of them"
 	case c.ReplayRate > 0 && g.Config.Kind() != KindStream:
 		return "replay_rate needs a stream with limits retention and no max_msgs_per_subject"
-	case workQueue && c.Config.AckPolicy != "":
+	case workQueue && !acksExplicitly:
 		return "the consumers of a work queue need ack_policy explicit"
 	case replicas > g.Replicas:
 		return fmt.Sprintf("consumers cannot have more replicas (%d) than their stream (%d)", replicas, g.Replicas)

@@ -61,12 +61,13 @@ type coldStart struct {
 // loadWithin returns the bytes that the requests of the first elapsed seconds bring into the cache, and the
 // seconds that it takes to read those bytes. Either the volume or the slowest stream limits that time.
 func (c coldStart) loadWithin(elapsed float64) (bytes, readSeconds float64) {
+	hasStreamLimits := c.capacity.Stream != nil
 	slowestStream := 0.0 // seconds
 	for i, r := range c.reads {
 		finalShare := 1 - r.MissRatio // of the working set that a warm cache holds
 		groupBytes := r.WorkingSet * min(r.touchedShare(elapsed), finalShare)
 		bytes += groupBytes
-		if c.capacity.Stream != nil && groupBytes > 0 {
+		if hasStreamLimits && groupBytes > 0 {
 			streamBytes := groupBytes / float64(c.streams[i].Count)
 			slowestStream = max(slowestStream, streamBytes/c.capacity.Stream[i])
 		}
@@ -92,5 +93,6 @@ func (c coldStart) maxQueueWait(totalReadSeconds float64) float64 {
 			drainedAt = servedAt
 		}
 	}
+	// No request waits beyond the time at which the queue has drained.
 	return min(ackDelayFactor*maxDelay, drainedAt)
 }

@@ -173,7 +173,7 @@ func (g *StreamGroup) normalize() {
 		g.Consumers = nil
 	}
 	if g.AtomicBatch > 0 { // the run then covers atomic batches
-		g.setNotCovered("stream allow_atomic", false)
+		g.removeNotCovered("stream allow_atomic")
 	}
 }
 
@@ -224,7 +224,8 @@ func (w Workload) WaitsForFsync() bool {
 	return slices.ContainsFunc(w.Streams, func(g StreamGroup) bool { return g.Rate > 0 && w.Server.WaitsForFsync(g) })
 }
 
-// Subject returns the measure.Measurement.Subject of group i: its name, or "" if it is the only one.
+// Subject returns the label of the measurements of group i (measure.Measurement.Subject, not a NATS subject):
+// the group's name, or "" if it is the only group.
 func (w Workload) Subject(i int) string {
 	if len(w.Streams) == 1 {
 		return ""
@@ -232,8 +233,8 @@ func (w Workload) Subject(i int) string {
 	return w.Streams[i].Name
 }
 
-// Only returns the part of w that a subject refers to: the group of that name, or all of w if there is no
-// such group. The result shares its groups with w.
+// Only returns the part of w that a measurement's subject refers to: the group of that name, or all of w if
+// there is no such group. The result shares its groups with w.
 func (w Workload) Only(subject string) Workload {
 	if i := slices.IndexFunc(w.Streams, func(g StreamGroup) bool { return g.Name == subject }); i >= 0 {
 		w.Streams = w.Streams[i : i+1]
@@ -267,7 +268,8 @@ func (w Workload) Scaled(factor float64) Workload {
 		g.EraseRate = min(g.Rate, g.EraseRate*factor)
 		g.GetRate = units.RoundSignificant(g.GetRate*factor, rateDigits)
 		g.Keys = scaleCount(g.EffectiveKeys(), factor)
-		if w.Only(g.Name).SerialFsyncs() == 0 {
+		keepsStreamCount := w.Only(g.Name).SerialFsyncs() != 0
+		if !keepsStreamCount {
 			g.Count = scaleCount(g.Count, factor)
 		}
 		for j := range g.Consumers {
@@ -313,8 +315,9 @@ func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize
 // set, a KV bucket has as many keys as fill Stored, or DefaultKeys if Stored is not set either.
 func (g StreamGroup) EffectiveKeys() int {
 	history := int64(g.Config.MaxMsgsPerSubject)
+	isBucket := history > 0
 	switch {
-	case g.Keys > 0 || history <= 0:
+	case g.Keys > 0 || !isBucket:
 		return g.Keys
 	case g.Stored > 0:
 		values := int64(g.Stored) / g.RecordSize()
@@ -396,7 +399,7 @@ func (c StreamConfig) Kind() string {
 func (g *StreamGroup) SetKind(kind string) {
 	consumers := g.FirstConsumers()
 	consumers.Config = ConsumerConfig{}
-	g.Config.Retention = ""
+	g.Config.Retention = "" // the default, limits
 	g.Config.MaxMsgsPerSubject = 0
 	switch kind {
 	case KindWorkQueue:
