@@ -51,7 +51,8 @@ func (c Change) Blind(threshold float64) bool {
 	case c.Outcome == CPUBound, c.Outcome == Contended:
 		return true
 	}
-	return c.Detectable == nil || *c.Detectable > threshold
+	noiseUnknown := c.Detectable == nil
+	return noiseUnknown || *c.Detectable > threshold
 }
 
 // Sample summarizes one side of a change.

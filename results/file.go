@@ -84,6 +84,7 @@ func Read(name string, in io.Reader) (File, error) {
 	return f, nil
 }
 
+// read is Read without the file name in its errors.
 func read(in io.Reader) (File, error) {
 	data, err := decompress(in, maxFileSize)
 	if err != nil {

@@ -79,7 +79,7 @@ func scanLogBlocks(in io.Reader) ([]*logBlock, error) {
 			openByPod[pod] = block
 			blocks = append(blocks, block)
 		case block == nil:
-			// The line is other output of the pod.
+			// The pod has no open block, so the line is other output.
 		case strings.HasSuffix(line, logEnd):
 			block.ended = true
 			delete(openByPod, pod)

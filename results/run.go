@@ -54,12 +54,15 @@ type Run struct {
 	Baseline     *Baseline `json:"baseline,omitempty"` // set if it was compared with an earlier run
 }
 
+// ChecksCluster reports whether the run checks a running cluster as a client, rather than a volume.
+func (run *Run) ChecksCluster() bool { return run.Cluster != nil }
+
 // Profile identifies the profile of a run.
 type Profile struct {
 	Name     string         `json:"name"`
 	Version  int            `json:"version,omitempty"`
-	Duration units.Duration `json:"duration"` // with --duration applied
-	Soak     bool           `json:"soak,omitempty"`
+	Duration units.Duration `json:"duration"`       // with --duration applied
+	Soak     bool           `json:"soak,omitempty"` // short rounds repeat for the whole duration
 }
 
 // ID returns the name and version, such as raft/1.
@@ -98,12 +101,16 @@ type Cluster struct {
 	MaxAckPending int `json:"max_ack_pending,omitempty"`
 }
 
-// Step is what a step was planned to do. Its measurements are in the rounds with its name.
+// Step is what a step, one of the tests of a profile, was planned to do. Its measurements are in the rounds
+// with its name.
+//
+// One step, the canary, has no planned rounds: it keeps making small synced writes alongside the other steps,
+// to detect stalls of the volume.
 type Step struct {
 	Name    string           `json:"name"`
 	Metrics []metrics.Metric `json:"metrics"`           // that it is expected to measure
 	Skipped bool             `json:"skipped,omitempty"` // the user left it out
-	Rounds  int              `json:"rounds"`            // 0 for the canary, which runs alongside the others
+	Rounds  int              `json:"rounds"`            // 0 for the canary
 	Seconds float64          `json:"round_seconds"`
 	// Fraction is the share of the workload that the step ran, and LimitedBy is the resource of the machine
 	// that prevented a larger share. Both are zero if the whole workload ran.
@@ -155,6 +162,10 @@ func (r *Recording) StepOf(m metrics.Metric) Step {
 	return found
 }
 
+// WorkloadStep returns the step that runs the workload at a steady rate, or the zero value if there is none.
+// It is the step that measures the backlog.
+func (r *Recording) WorkloadStep() Step { return r.StepOf(metrics.Backlog) }
+
 // SkippedSteps returns the names of the steps that the user left out.
 func (r *Recording) SkippedSteps() (names []string) {
 	for _, s := range r.Steps {
@@ -176,7 +187,9 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 		if hasStep(t.Metric) {
 			continue
 		}
-		if t.Metric == metrics.CrashRecovery && hasStep(metrics.Startup) {
+		// The start-up step measures a crash recovery only if the size of the streams is known.
+		lacksStreamSize := t.Metric == metrics.CrashRecovery && hasStep(metrics.Startup)
+		if lacksStreamSize {
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		}
 		return fmt.Errorf("threshold %q: no step of profile %s measures %s with this workload",

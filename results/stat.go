@@ -16,7 +16,7 @@ func StatOf(s profiles.Stat, r measure.Reading) (value float64, ok bool) {
 		return *r.Value, true
 	}
 	latency := r.Latency
-	if latency == nil || latency.Count()+latency.Lost() == 0 {
+	if latency == nil || latency.Attempted() == 0 {
 		return 0, false
 	}
 	switch s.Name {

@@ -20,7 +20,8 @@ type Table struct {
 	Semaphore *SemaphoreEffect
 }
 
-// Row is the result of one cell. Times are in seconds, and a value that was not measured is nil.
+// Row is the result of one cell: a probe with one combination of settings. Times are in seconds, and a value
+// that was not measured is nil.
 type Row struct {
 	results.Cell
 	Latency measure.Percentiles
@@ -84,6 +85,12 @@ const CPUBoundShare = 0.75
 // CPUBound reports whether the CPUs limited the cell, rather than the volume.
 func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBoundShare }
 
+// measured reports whether the cell attempted any operation.
+func (r Row) measured() bool { return r.Latency.Count > 0 }
+
+// incomplete reports whether any operation of the cell failed or timed out.
+func (r Row) incomplete() bool { return r.Latency.Incomplete > 0 }
+
 // newRow summarizes the rounds of a cell. It ignores the rounds without operations.
 func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	readings := rounds.Readings(cell.Metric)
@@ -91,7 +98,7 @@ func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	var active measure.Rounds
 	for _, r := range rounds {
 		latencies := measure.Rounds{r}.Readings(cell.Metric).Merged() // of all stream groups
-		if latencies.Count()+latencies.Lost() == 0 {
+		if latencies.Attempted() == 0 {
 			continue
 		}
 		active = append(active, r)
@@ -153,7 +160,7 @@ func cpuShare(rounds measure.Rounds, concurrency int, host system.Host) *float64
 // semaphorePairs returns the measured rows with the smallest and the largest semaphore, for each combination
 // of the other settings that has two.
 func semaphorePairs(rows []Row) (pairs [][2]Row) {
-	measured := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Latency.Count == 0 })
+	measured := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.measured() })
 	otherSettings := func(r Row) results.Settings {
 		r.Semaphore = 0
 		return r.Settings
@@ -177,7 +184,7 @@ func semaphoreEffect(rows []Row) *SemaphoreEffect {
 	}
 	varies := slices.ContainsFunc(rows, func(r Row) bool { return r.Semaphore != rows[0].Semaphore })
 	for _, r := range rows {
-		if r.Latency.Count == 0 && varies { // a cell without a result may have been the slow one
+		if !r.measured() && varies { // a cell without a result may have been the slow one
 			effects = append(effects, SemaphoreEffect{Small: r, Large: r, Outcome: SemaphoreInconclusive})
 		}
 	}
@@ -187,12 +194,13 @@ func semaphoreEffect(rows []Row) *SemaphoreEffect {
 	return new(slices.MaxFunc(effects, compareEffects))
 }
 
-// semaphoreOutcome returns whether the semaphore of small delayed its operations by enough to matter.
+// semaphoreOutcome compares the rows of the same load with a small and a large I/O semaphore, and returns
+// whether the small one delayed the operations by enough to matter.
 func semaphoreOutcome(small, large Row) SemaphoreOutcome {
-	if large.Mean == nil || large.Latency.Incomplete > 0 || small.SemaphoreWait == nil {
+	if large.Mean == nil || large.incomplete() || small.SemaphoreWait == nil {
 		return SemaphoreInconclusive
 	}
-	if small.Latency.Incomplete > 0 {
+	if small.incomplete() {
 		// A timeout ends the cell's rounds, and the counters omit waits that did not end. Any wait therefore
 		// counts as evidence, and the max latency stands in for the mean.
 		slow := small.Latency.Max != nil && muchSlower(*small.Latency.Max, *large.Mean)
@@ -220,7 +228,7 @@ func muchSlower(a, b float64) bool { return a >= MinSemaphoreFactor*b && a-b >= 
 func compareEffects(a, b SemaphoreEffect) int {
 	outcomes := []SemaphoreOutcome{SemaphoreIrrelevant, SemaphoreInconclusive, SemaphoreMatters}
 	delay := func(e SemaphoreEffect) float64 {
-		if e.Small.Latency.Incomplete > 0 || e.Small.Mean == nil || e.Large.Mean == nil {
+		if e.Small.incomplete() || e.Small.Mean == nil || e.Large.Mean == nil {
 			return math.Inf(1)
 		}
 		return *e.Small.Mean - *e.Large.Mean

@@ -26,9 +26,9 @@ func Limits(trials []Trial) *Capacity {
 		c.Limit = &sustained.Load
 	}
 	switch {
-	case unsustained == nil:
+	case unsustained == nil: // the volume sustained the highest load that ran
 		c.LimitAtLeast = true
-	case unsustained.Status != results.Fail:
+	case unsustained.Status != results.Fail: // the next higher load was inconclusive
 		c.LimitAtLeast = true
 		c.MachineLimit = unsustained.MachineLimit
 	}
@@ -75,9 +75,9 @@ func contradiction(ascending []Trial) []Load {
 	return nil
 }
 
-// estimateLimit extrapolates from each trial's Used to the msg/s at which the volume would fail. It returns
-// the median, but no more than a rate that failed and no less than c.Limit. It returns 0 if no trial has a
-// Used.
+// estimateLimit returns the msg/s at which the volume would fail. Each trial gives an estimate: its rate
+// divided by the fraction of the volume that it used (Trial.Used). The result is their median, but no more
+// than a rate that failed and no less than c.Limit. It is 0 if no trial measured its use.
 func (c *Capacity) estimateLimit() float64 {
 	var rates []float64
 	for _, t := range c.Trials {

@@ -105,17 +105,18 @@ func NewOrder(w workload.Workload, thresholds []profiles.Threshold) (Order, erro
 func (s sizing) checkStartupGoals() error {
 	for _, goal := range s.startupGoals() {
 		t := goal.threshold
-		if t.Metric == metrics.CrashRecovery && s.size().Required == 0 {
+		if t.Metric == metrics.CrashRecovery && !s.hasBoundedStream() {
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		}
-		if goal.job.MaxSeconds > 0 {
+		if goal.reachable() {
 			continue
 		}
 		remedy := "store less on each server"
 		if t.Metric == metrics.Startup {
 			remedy = "shorten duplicate_window"
 		}
-		cpuSeconds := roundUp(s.cpuSeconds(t.Metric), 2)
+		const digits = 2
+		cpuSeconds := roundUp(s.cpuSeconds(t.Metric), digits)
 		return fmt.Errorf("no volume can meet %q: the server reads %s, "+
 			"and two CPUs alone need about %s s to process that. Allow more time, or %s",
 			t, units.Size(goal.job.Bytes).Human(), units.FormatValue(cpuSeconds, units.Count), remedy)
@@ -186,8 +187,8 @@ func (s sizing) volumes() []Volume {
 // volumeNeed returns the needs in the form in which each type compares them with its own limits. Short peaks
 // may use burst credits, and a start-up may trade IOPS for throughput.
 func (s sizing) volumeNeed() volumetype.Need {
-	iops := largest(s.iopsNeeds()...)
-	throughput := largest(s.throughputNeeds()...)
+	iops := strictest(s.iopsNeeds()...)
+	throughput := strictest(s.throughputNeeds()...)
 	readShare := 0.0
 	if s.demand.ReadIOPS > 0 {
 		readShare = s.demand.ReadIOPS / (s.demand.ReadIOPS + s.demand.WriteIOPS)
@@ -252,12 +253,13 @@ const (
 	negligibleSize = 16 << 30
 )
 
-// recommend marks the oversized volumes of one vendor, and recommends the most preferred of the others. A
-// type with preference 0 is never recommended.
+// recommend marks the oversized volumes of one vendor, and recommends the most preferred of the others, which
+// has the lowest preference number. A type with preference 0 is never recommended.
 func recommend(volumes []Volume) {
 	var candidates []*Volume
 	for i, v := range volumes {
-		if v.Fit != Insufficient && v.preference > 0 {
+		recommendable := v.preference > 0
+		if v.Fit != Insufficient && recommendable {
 			candidates = append(candidates, &volumes[i])
 		}
 	}

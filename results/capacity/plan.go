@@ -38,7 +38,8 @@ type Capacity struct {
 func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	check := &plan.Check
 	v := evaluate.Run(check)
-	checkTrial := summarize(check, 1, v)
+	const unscaled = 1 // the check counts as the trial of the workload as given
+	checkTrial := summarize(check, unscaled, v)
 	trials := []Trial{checkTrial}
 	for _, t := range plan.Trials {
 		trials = append(trials, OfTrial(t))
@@ -81,7 +82,9 @@ func searchResult(plan *results.Plan, trials []Trial) *Capacity {
 		c.MachineLimit = ""
 		return c
 	}
-	if _, unsustained := Bracket(trials, results.Inconclusive); unsustained == nil && c.Limit != nil {
+	_, unsustained := Bracket(trials, results.Inconclusive)
+	sustainedEveryLoad := unsustained == nil && c.Limit != nil
+	if sustainedEveryLoad {
 		c.MachineLimit = plan.MachineLimit
 	}
 	if c.MachineLimit != "" {
@@ -92,9 +95,9 @@ func searchResult(plan *results.Plan, trials []Trial) *Capacity {
 
 // findBlocker returns a problem of a check that no lower load solves, or nil.
 func findBlocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
-	overloaded := len(v.Resources) > 0 && v.Resources[0].Ratio < 1
+	overloaded := len(v.Resources) > 0 && v.Resources[0].Ratio < 1 // the scarcest resource is first
 	for _, f := range v.Problems() {
-		unsafe := f.AboutDurability() && v.Durability.Risk() > 0
+		unsafe := f.AboutDurability() && v.Durability.AtRisk()
 		// A stall without an overload is the volume's own. A short trial could miss it, and pass by chance.
 		stallsByItself := f.Metric() == metrics.IOStall && !overloaded
 		atAnyLoad := stallsByItself || !dependsOnLoad(run, f)

@@ -101,7 +101,8 @@ func VolumeSize(w workload.Workload) float64 {
 // besides its free-space reserve. As in the runner, the reserve is a size or else a fraction of the volume.
 func ScratchSize(bytes, files, reserveBytes int64, reserveFraction float64) (float64, error) {
 	usable := 1 - FileSystemShare
-	if reserveBytes == 0 {
+	reserveIsFraction := reserveBytes == 0
+	if reserveIsFraction {
 		usable -= reserveFraction
 	}
 	if usable <= 0 {
@@ -127,8 +128,8 @@ func (r Requirement) Of(purpose Purpose) float64 {
 	return 0
 }
 
-// largest returns the requirement that covers all needs, and omits those that require nothing.
-func largest(needs ...Need) Requirement {
+// strictest returns the requirement that covers all needs, and omits those that require nothing.
+func strictest(needs ...Need) Requirement {
 	needs = slices.DeleteFunc(needs, func(n Need) bool { return n.Required == 0 })
 	if len(needs) == 0 {
 		return Requirement{}
@@ -172,10 +173,10 @@ func peakDemand(w workload.Workload) workload.Demand {
 // required throughput.
 func (s sizing) requirements() Requirements {
 	startupIOPS, startupThroughput := s.startupNeeds()
-	throughput := largest(slices.Concat(s.throughputNeeds(), startupThroughput)...)
+	throughput := strictest(slices.Concat(s.throughputNeeds(), startupThroughput)...)
 	transfers := Need{Purpose: ForThroughput, Required: math.Ceil(throughput.Required / workload.RequestSize)}
 	return Requirements{
-		IOPS:         largest(slices.Concat(s.iopsNeeds(), startupIOPS, []Need{transfers})...),
+		IOPS:         strictest(slices.Concat(s.iopsNeeds(), startupIOPS, []Need{transfers})...),
 		Throughput:   throughput,
 		Size:         s.size(),
 		FsyncLatency: s.fsyncLatency(),
@@ -219,7 +220,8 @@ func (s sizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFo
 func (s sizing) shareNeed(demand float64, metric metrics.Metric) Need {
 	rateFor := func(share float64) float64 { return demand / share }
 	n := s.thresholdNeed(ForSteadyLoad, demand, string(metric), rateFor)
-	if n.Required == 0 {
+	hasThreshold := n.Required != 0
+	if !hasThreshold {
 		return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand)}
 	}
 	return n
@@ -238,9 +240,9 @@ func roundUp(x float64, digits int) float64 {
 	return math.Ceil(x/unit) * unit
 }
 
-// underLoad returns a function for thresholdNeed: the rate that completes an amount of work within some
-// seconds, beside a steady load. work is in operations or bytes, and load in the same per second.
-func underLoad(load, work float64) func(seconds float64) float64 {
+// rateToFinish returns a function for thresholdNeed, which computes the rate that completes an amount of work
+// within some seconds, beside a steady load. work is in operations or bytes, and load in the same per second.
+func rateToFinish(load, work float64) func(seconds float64) float64 {
 	return func(seconds float64) float64 {
 		if work == 0 {
 			return 0
@@ -249,13 +251,14 @@ func underLoad(load, work float64) func(seconds float64) float64 {
 	}
 }
 
-// blockLoadNeed returns the need to read a cold block while writes wait; load and work are as in underLoad.
+// blockLoadNeed returns the need to read a cold block while writes wait; load and work are as in rateToFinish.
 // If the streams read cold blocks all the time, more than 1% of the writes wait, so the p99 threshold applies
 // too.
 func (s sizing) blockLoadNeed(load, work float64) Need {
-	n := s.thresholdNeed(ForBlockLoad, load, "block_write.max", underLoad(load, work))
-	frequent := s.thresholdNeed(ForBlockLoad, load, "block_write.p99", underLoad(load, work))
-	if s.demand.ReadThroughput > 0 && frequent.Required > n.Required {
+	n := s.thresholdNeed(ForBlockLoad, load, "block_write.max", rateToFinish(load, work))
+	frequent := s.thresholdNeed(ForBlockLoad, load, "block_write.p99", rateToFinish(load, work))
+	readsColdBlocks := s.demand.ReadThroughput > 0
+	if readsColdBlocks && frequent.Required > n.Required {
 		return frequent
 	}
 	return n
@@ -289,9 +292,9 @@ func (s sizing) iopsNeeds() []Need {
 		serialFsyncs,
 		s.minRateNeed(metrics.WriteIOPS),
 		s.thresholdNeed(ForPublishRate, load, "publish_rate", iopsAt),
-		s.thresholdNeed(ForElection, load, "election.max", underLoad(load, s.demand.ElectionWrites)),
+		s.thresholdNeed(ForElection, load, "election.max", rateToFinish(load, s.demand.ElectionWrites)),
 		s.blockLoadNeed(load, s.demand.BlockLoad/workload.RequestSize),
-		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), underLoad(0, fsyncWrites/fsyncWriteShare)),
+		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), rateToFinish(0, fsyncWrites/fsyncWriteShare)),
 	}
 	for i := range needs {
 		needs[i].Required = math.Ceil(needs[i].Required)
@@ -309,19 +312,19 @@ func (s sizing) throughputNeeds() []Need {
 		s.minRateNeed(metrics.WriteThroughput, metrics.ReadThroughput),
 		s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),
 		s.blockLoadNeed(load, s.demand.BlockLoad),
-		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), underLoad(0, fsyncBytes/fsyncTransferShare)),
+		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), rateToFinish(0, fsyncBytes/fsyncTransferShare)),
 	}
 }
 
 // minRateNeed returns the need of the strictest threshold on the given rates of the volume itself.
-func (s sizing) minRateNeed(candidates ...metrics.Metric) (strictest Need) {
+func (s sizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
 	for _, metric := range candidates {
 		n := s.thresholdNeed(ForThreshold, 0, string(metric), func(rate float64) float64 { return rate })
-		if n.Required > strictest.Required {
-			strictest = n
+		if n.Required > highest.Required {
+			highest = n
 		}
 	}
-	return strictest
+	return highest
 }
 
 // backlogNeed returns the need to write and read every message of the queues, besides a load in bytes per
@@ -369,15 +372,19 @@ func (s sizing) memory() float64 {
 	return math.Ceil(Margin*bytes/gib) * gib
 }
 
+// hasBoundedStream reports whether any stream has a known size.
+func (s sizing) hasBoundedStream() bool {
+	isBounded := func(g workload.StreamGroup) bool { return g.SizeBasis() != workload.Unbounded }
+	return slices.ContainsFunc(s.workload.Streams, isBounded)
+}
+
 // size returns the size of the volume in whole GiB, as bytes. It is zero if no stream has a known size.
 func (s sizing) size() Requirement {
-	isBounded := func(g workload.StreamGroup) bool { return g.SizeBasis() != workload.Unbounded }
-	if !slices.ContainsFunc(s.workload.Streams, isBounded) {
+	if !s.hasBoundedStream() {
 		return Requirement{}
 	}
-	// VolumeSize ignores the max_bytes of a group that sets Stored, so that a check can run on a smaller
-	// volume. A server could not create the streams there, so the bytes that Stored has overridden are added
-	// back.
+	// Add back the max_bytes of the groups that set Stored. VolumeSize ignores those bytes so that a check can
+	// run on a smaller volume, but a server could not create the streams there.
 	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) units.Size {
 		return max(g.StoreSize(), g.Reserved())
 	})
@@ -386,10 +393,11 @@ func (s sizing) size() Requirement {
 	bytes := VolumeSize(s.workload) + forOverridden
 
 	need := Need{Purpose: ForStore, Demand: float64(allocated), Required: max(1, math.Ceil(bytes/gib)) * gib}
-	if allocated > s.workload.StoreSize() {
+	reservesMoreThanStored := allocated > s.workload.StoreSize()
+	if reservesMoreThanStored {
 		need.Purpose = ForReservation
 	}
-	return largest(need)
+	return strictest(need)
 }
 
 // fsyncThresholdID returns the ID of the thresholds that fsyncs must meet. Unless messages wait for fsyncs,
@@ -413,11 +421,11 @@ func (s sizing) fsyncLatency() Requirement {
 	if w.WaitsForFsync() {
 		needs = append(needs, s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), inverse))
 	}
-	r := largest(needs...)
+	r := strictest(needs...)
 	r.Required = inverse(r.Required)
 	for i := range r.Needs {
 		n := &r.Needs[i]
-		n.Demand = 0
+		n.Demand = 0 // a rate of fsyncs does not belong in a need for a latency
 		n.Required = inverse(n.Required)
 	}
 	return r

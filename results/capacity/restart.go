@@ -25,8 +25,10 @@ const (
 // FailureThreshold returns the failureThreshold of a startup probe that allows twice a start-up time in
 // seconds. It has two significant digits, and is at least the Helm chart's default.
 func FailureThreshold(seconds float64) int64 {
-	periods := max(DefaultFailureThreshold, 2*seconds/ProbePeriodSeconds)
-	return int64(roundUp(periods, 2))
+	const digits = 2
+	allowedSeconds := 2 * seconds
+	periods := max(DefaultFailureThreshold, allowedSeconds/ProbePeriodSeconds)
+	return int64(roundUp(periods, digits))
 }
 
 // Restart is how long a server takes to start on a volume without burst credit, in seconds.
@@ -57,7 +59,7 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 		return s.cpuSeconds(metric) + s.startupWork(metric).Seconds(iops, throughput)
 	}
 	r := Restart{Startup: seconds(metrics.Startup)}
-	if s.size().Required > 0 {
+	if s.hasBoundedStream() {
 		r.CrashRecovery = seconds(metrics.CrashRecovery)
 		r.FailureThreshold = FailureThreshold(r.CrashRecovery)
 	}
@@ -72,7 +74,8 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 		metrics.WarmupWait:    r.Warmup.MaxWait,
 	}
 	for _, t := range s.thresholds {
-		if times[t.Metric] > 0 && !t.Passes(times[t.Metric]) {
+		isEstimated := times[t.Metric] > 0
+		if isEstimated && !t.Passes(times[t.Metric]) {
 			r.Missed = append(r.Missed, t)
 		}
 	}
@@ -105,6 +108,9 @@ type startupGoal struct {
 	job       volumetype.Job
 }
 
+// reachable reports whether the CPUs leave any time for the I/O, so that a fast enough volume meets the goal.
+func (g startupGoal) reachable() bool { return g.job.MaxSeconds > 0 }
+
 // startupGoals returns the user's thresholds on metrics.Startup and metrics.CrashRecovery.
 func (s sizing) startupGoals() (goals []startupGoal) {
 	for _, t := range s.thresholds {
@@ -121,7 +127,7 @@ func (s sizing) startupGoals() (goals []startupGoal) {
 // startupNeeds returns the IOPS and the throughput for the start-up goals that a volume can meet.
 func (s sizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
 	for _, goal := range s.startupGoals() {
-		if goal.job.MaxSeconds <= 0 {
+		if !goal.reachable() {
 			continue
 		}
 		iops, throughput := goal.job.Rates()

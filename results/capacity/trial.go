@@ -66,7 +66,7 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 			Store: w.StoreSize(),
 		},
 		SyncInterval: w.Server.SyncInterval,
-		Seconds:      run.StepOf(metrics.Backlog).Seconds,
+		Seconds:      run.WorkloadStep().Seconds,
 		Status:       results.Pass,
 		Run:          run,
 		Findings:     v.Findings,
@@ -79,8 +79,10 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 			t.MachineLimit = v.Demand.LimitedBy
 		}
 	}
-	incomplete := v.Demand == nil || len(v.Deciding()) == 0 || len(run.SkippedSteps()) > 0
-	if t.MachineLimit != "" || incomplete {
+	hasThresholds := len(v.Deciding()) > 0
+	incomplete := v.Demand == nil || !hasThresholds || len(run.SkippedSteps()) > 0
+	limitedByMachine := t.MachineLimit != ""
+	if limitedByMachine || incomplete {
 		t.Status = max(t.Status, results.Inconclusive)
 	}
 	return t
@@ -108,15 +110,15 @@ func (t *Trial) addProblems(problems []evaluate.Finding) {
 		}
 	}
 	t.Problems = append(t.Problems, causedByCPUs...)
-	// Drop mere consequences. Steps go unmeasured after a failure or a timeout, which has a finding of its
-	// own.
+	// Drop the findings that only follow from another one: thresholds that were not measured after a failure
+	// or a timeout, and rounds that were aborted while the CPUs were the limit.
 	t.Problems = slices.DeleteFunc(t.Problems, func(f evaluate.Finding) bool {
-		abortedByCPUs := causedByCPUs != nil && f.IsIncident(results.Aborted)
+		abortedByCPUs := len(causedByCPUs) > 0 && f.IsIncident(results.Aborted)
 		return f.Outcome == evaluate.NotMeasured || abortedByCPUs
 	})
 }
 
-// addShares sets Shares and Used.
+// addShares computes which fractions of the volume's capacity the demand d takes, and sets Shares and Used.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[metrics.Metric]float64{}
 	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
@@ -129,13 +131,14 @@ func (t *Trial) addShares(d evaluate.Demand) {
 			t.Used = max(t.Used, share/failingShare(t.Run.Thresholds, metric))
 		}
 	}
-	// The headrooms also cover serial fsyncs, and random reads that grow faster than the load.
+	// Include the headrooms, which also cover serial fsyncs, and random reads that grow faster than the load.
+	// A resource that fails at Limit times the load is 1/Limit used.
 	for _, h := range t.Resources {
-		if h.Unit == units.Ratio && h.Limit > 0 {
+		if h.Unit == units.Ratio && h.CanFail() {
 			t.Used = max(t.Used, 1/h.Limit)
 		}
 	}
-	if t.Run.Volume.SizeBytes > 0 {
+	if t.Run.Volume.SizeKnown() {
 		required, available := evaluate.Space(t.Run)
 		t.Used = max(t.Used, required/available)
 	}

@@ -74,8 +74,11 @@ type Case struct {
 	ioLimitBelow bool
 }
 
-// is reports whether c is about the given metric.
-func (c Case) is(m metrics.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
+// nearIOLimit reports whether the readings came close to an I/O limit of a cgroup.
+func (c Case) nearIOLimit() bool { return c.ioLimit != nil }
+
+// isAbout reports whether c is about the given metric.
+func (c Case) isAbout(m metrics.Metric) bool { return len(c.Readings) > 0 && c.Readings[0].Metric == m }
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
 // between slow volumes and busy machines, in which no rule applies.
@@ -134,14 +137,16 @@ func OfIncident(c Case) Cause {
 		return Cause{Name: FileSystem}
 	case s.throttled(c):
 		return Cause{Name: Throttle, Stats: &s, IOLimit: c.ioLimit}
-	case c.Volume.Device.Name != "":
+	case c.Volume.OnBlockDevice():
 		return Cause{Name: Device}
 	}
 	return Cause{Name: FileSystem}
 }
 
 // SlowDevice reports whether the mean request latency of the readings' rounds reached DeviceSlow.
-func SlowDevice(readings measure.Readings) bool { return observe(readings).deviceSlow(Case{}) }
+func SlowDevice(readings measure.Readings) bool {
+	return observe(readings).requestLatency() >= DeviceSlow
+}
 
 // reachedIOLimit returns the first cgroup I/O limit that a round came close to, or nil. below reports that
 // the limit is on an underlying device: systemd sets a limit on the disk below a logical volume.
@@ -157,6 +162,7 @@ func (c Case) reachedIOLimit() (limit *system.IOLimit, below bool) {
 		if observed == nil {
 			continue
 		}
+		// The devices below the observed one are known only if it is the volume's device.
 		names := []string{observed.Name}
 		if observed.Name == c.Volume.Device.Name {
 			names = c.Volume.Devices()
@@ -190,12 +196,12 @@ func usedShareOfLimit(round *measure.Round, limit *system.IOLimit, share float64
 // classify returns the first cause whose rule applies. The semaphore comes before the device,
 // because a queue in front of a slow disk makes the disk look idle.
 func (s Stats) classify(c Case) Name {
-	atIOLimit := c.ioLimit != nil && s.throttled(c)
+	atIOLimit := c.nearIOLimit() && s.throttled(c)
 	evidenceAgainstCPU := s.deviceSlow(c) || atIOLimit || c.CPURuledOut
 	waitedForSemaphore := s.Total > 0 && s.Waited/s.Total >= semaphoreShare
 	waitedInUserSpace := system.IsUserSpace(c.Volume.FileSystem) && s.noIOWait()
 	switch {
-	case c.is(metrics.CatchupMissing): // data loss, which no load explains
+	case c.isAbout(metrics.CatchupMissing): // data loss, which no load explains
 		return s.lowestLayer(c)
 	case s.cpuContended() && !evidenceAgainstCPU:
 		return CPU
@@ -221,7 +227,7 @@ func (s Stats) classify(c Case) Name {
 
 // lowestLayer returns Device if the volume is known to have a block device, and otherwise FileSystem.
 func (s Stats) lowestLayer(c Case) Name {
-	if s.Device != "" || c.Volume.Device.Name != "" {
+	if s.observedDevice() || c.Volume.OnBlockDevice() {
 		return Device
 	}
 	return FileSystem
@@ -247,7 +253,8 @@ func (s Stats) cpuBound(c Case) bool {
 // deviceSlow reports whether the mean request latency reached DeviceSlow, or half of the threshold on
 // the latency. Half is enough because a durable operation needs two requests: a write, then a flush.
 func (s Stats) deviceSlow(c Case) bool {
-	if c.Bound > 0 {
+	hasLatencyThreshold := c.Bound > 0
+	if hasLatencyThreshold {
 		return s.requestLatency() >= min(DeviceSlow, c.Bound/2)
 	}
 	return s.requestLatency() >= DeviceSlow
@@ -266,7 +273,7 @@ func (s Stats) deviceBound(c Case) bool {
 // throttled reports whether a cgroup or driver held requests back: they came close to a known limit,
 // or tasks waited for block I/O while the device was idle and fast.
 func (s Stats) throttled(c Case) bool {
-	if c.ioLimit != nil {
+	if c.nearIOLimit() {
 		deviceHadCapacity := c.ioLimitBelow || s.Busy < DeviceBusy
 		tasksMayHaveWaited := s.IO >= IOPressure || !s.HasPressure
 		return deviceHadCapacity && tasksMayHaveWaited
@@ -275,22 +282,24 @@ func (s Stats) throttled(c Case) bool {
 	requestsCounted := s.requestLatency() > 0 && !system.IsNetwork(c.Volume.FileSystem)
 	// A wait for I/O ends only when its task runs again, so lost CPU time inflates the I/O pressure.
 	tasksWaited := s.IO >= max(IOPressure, 2*s.Lost)
-	fast := c.Seconds == 0 || s.requestLatency() < deviceRequest*c.Seconds
+	aboutLatency := c.Seconds != 0
+	fast := !aboutLatency || s.requestLatency() < deviceRequest*c.Seconds
 	idleAndFast := s.Busy < deviceIdle && fast
 	return requestsCounted && tasksWaited && idleAndFast
 }
 
-// blocked reports whether the canary's write stalled while the device was idle and no task waited for I/O.
+// blocked reports whether a write of the canary (see results.Step) stalled while the device was idle and no
+// task waited for I/O.
 func (s Stats) blocked(c Case) bool {
-	stalled := c.is(metrics.IOStall) && c.Seconds >= measure.StallSeconds
-	observed := s.Device != "" && s.HasPressure
+	stalled := c.isAbout(metrics.IOStall) && c.Seconds >= measure.StallSeconds
+	observed := s.observedDevice() && s.HasPressure
 	if !stalled || !observed {
 		return false
 	}
 	idle := s.Busy < beforeStall && s.IO < s.Busy+ioIdle
 	// One waiting task hardly shows in the PSI of many busy CPUs, so any sign of another cause takes
 	// precedence.
-	otherCause := c.ioLimit != nil || s.requestLatency() >= DeviceStall || s.cpuContended()
+	otherCause := c.nearIOLimit() || s.requestLatency() >= DeviceStall || s.cpuContended()
 	return idle && !otherCause
 }
 

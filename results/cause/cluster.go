@@ -64,15 +64,19 @@ type ServerDelay struct {
 func (d ServerDelay) local() float64 { return d.queueing + d.Fsync }
 
 // InCluster returns the cause of a missed threshold in a running cluster. missed are the readings that miss
-// the threshold. If the threshold is about one server, the subject, and the probes do not blame that server,
-// then only the probes of that server are examined.
+// the threshold.
+//
+// It first examines the probes of all servers: the round trips, replicated writes and fsyncs that the client
+// timed. If the threshold is about one server, named by subject, and the result does not blame that server, it
+// examines the probes of that server alone.
 func InCluster(run *results.Run, metric metrics.Metric, subject string, missed measure.Readings) Cause {
 	if run.HasIncident(results.Rejected, results.StoreFull) {
 		return Cause{Name: ServerError, Sign: Rejection}
 	}
 	acks := run.Rounds.Readings(metrics.PublishAck)
 	lostAcks := acks.Where(func(r measure.Reading) bool { return r.Latency != nil && r.Latency.Lost() > 0 })
-	if !metric.Is(metrics.Histogram) && len(lostAcks) > 0 {
+	isTotal := !metric.Is(metrics.Histogram)
+	if isTotal && len(lostAcks) > 0 {
 		// A total does not show when the problem occurred, so examine the rounds that lost publishes.
 		missed = lostAcks
 	}
@@ -158,7 +162,8 @@ func measureDelays(run *results.Run, suspects []string, missed measure.Readings)
 			continue
 		}
 
-		if d.Write > 0 {
+		hasWriteSamples := d.Write > 0
+		if hasWriteSamples {
 			d.queueing = d.Write - minLatency(writes)
 			p.servers = append(p.servers, d)
 			p.write = max(p.write, d.Write)
@@ -167,7 +172,8 @@ func measureDelays(run *results.Run, suspects []string, missed measure.Readings)
 		}
 		lag := run.Rounds.Readings(metrics.FollowerLag).Of(server)
 		keptUp := len(lag) > 0 && lag.Median() < maxFollowerLag
-		if keptUp && len(writes) == 0 {
+		neverLed := len(writes) == 0
+		if keptUp && neverLed {
 			p.unelected = append(p.unelected, server)
 		}
 	}

@@ -28,9 +28,8 @@ type Stats struct {
 
 // observe aggregates the system statistics of the readings' rounds.
 func observe(readings measure.Readings) Stats {
-	s := Stats{Stopped: len(readings) > 0, Lost: readings.Rounds().CPULost()}
+	s := Stats{Stopped: allEndInStall(readings), Lost: readings.Rounds().CPULost()}
 	for _, r := range readings {
-		s.Stopped = s.Stopped && endsInStall(r)
 		s.addSemaphoreWaits(r)
 	}
 	s.setDeviceMeans(readings)
@@ -133,6 +132,16 @@ func (s *Stats) addSemaphoreWaits(r measure.Reading) {
 	}
 }
 
+// allEndInStall reports whether there are readings, and each of them ends in a stall.
+func allEndInStall(readings measure.Readings) bool {
+	for _, r := range readings {
+		if !endsInStall(r) {
+			return false
+		}
+	}
+	return len(readings) > 0
+}
+
 // endsInStall reports whether operations stopped completing well before the round timed out.
 func endsInStall(r measure.Reading) bool {
 	if r.Latency == nil || r.Latency.Unfinished == 0 {
@@ -146,6 +155,9 @@ func endsInStall(r measure.Reading) bool {
 	lastCompletion := last.Start + last.Width
 	return r.Elapsed-lastCompletion >= measure.StallSeconds
 }
+
+// observedDevice reports whether any round has the statistics of a block device.
+func (s Stats) observedDevice() bool { return s.Device != "" }
 
 // requestLatency returns the mean device latency of the slowest kind of request, in seconds.
 func (s Stats) requestLatency() float64 { return max(s.Flush, s.Write, s.Read) }

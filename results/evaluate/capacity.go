@@ -24,6 +24,12 @@ type Capacity struct {
 	Readings measure.Readings `json:"-"`
 }
 
+// measured reports whether any round counts for the capacity.
+func (c Capacity) measured() bool { return len(c.Readings) > 0 }
+
+// dropped reports whether the rate fell steeply in the last rounds; see DroppedFrom.
+func (c Capacity) dropped() bool { return c.DroppedFrom > 0 }
+
 // CapacityOf returns the capacity that the rounds of a metric show.
 func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
 	readings := rec.Rounds.Readings(metric).Where(func(r measure.Reading) bool { return r.Value != nil })
@@ -35,7 +41,7 @@ func capacityOf(
 	rec *results.Recording, metric metrics.Metric, readings measure.Readings, rate func(measure.Reading) float64,
 ) Capacity {
 	c := Capacity{Metric: metric, Readings: withoutStalls(rec, readings)}
-	if len(c.Readings) == 0 {
+	if !c.measured() {
 		plannedRounds := max(1, rec.StepOf(metric).Rounds)
 		if len(readings) < plannedRounds {
 			return c
@@ -51,14 +57,16 @@ func capacityOf(
 		rates = append(rates, rate(r))
 	}
 	c.Value = measure.Median(rates)
+
+	// Use the last two rounds instead if both were far slower than the median, as after a burst credit.
 	lastTwo := rates[max(0, len(rates)-2):]
 	if recent := slices.Max(lastTwo); recent < c.Value/minSlowdown {
 		c.DroppedFrom = c.Value
 		c.Value = recent
 	}
 
-	// A limit of the load generator matters only in the rounds that determine Value, or rank below those. A faster
-	// round could be faster still without changing Value.
+	// Mark Value as a lower bound if the load generator limited a round that determines Value, or a slower
+	// round. A faster round could be faster still without changing Value.
 	highestCounted := lowestFrom(rates, c.Value)
 	for i, r := range c.Readings {
 		generatorLimited := r.AtLeast || r.System.CPULimited()
@@ -95,7 +103,7 @@ type Use struct {
 	Capacity Capacity `json:"capacity"`
 }
 
-// Share returns the demand divided by the capacity.
+// Share returns the fraction of the capacity that the demand takes. It exceeds 1 for an overloaded volume.
 func (u Use) Share() float64 { return u.Demand / u.Capacity.Value }
 
 // TotalShare returns the sum of the shares. This assumes that a volume serves reads and writes in turn, as a
@@ -107,8 +115,8 @@ func TotalShare(uses []Use) (share float64) {
 	return share
 }
 
-// Uses returns the terms of a metric with the trait metrics.Share: the uses whose shares add up to its value.
-// It returns nil if a capacity was not measured.
+// Uses returns the pairs of demand and capacity behind a share metric, such as metrics.IOPSShare. The value of
+// the metric is their TotalShare. Uses returns nil if a capacity was not measured.
 func Uses(run *results.Run, d Demand, share metrics.Metric) (uses []Use) {
 	rec := &run.Recording
 	switch share {
@@ -124,7 +132,7 @@ func Uses(run *results.Run, d Demand, share metrics.Metric) (uses []Use) {
 			uses = reads.uses()
 		}
 	}
-	if slices.ContainsFunc(uses, func(u Use) bool { return len(u.Capacity.Readings) == 0 }) {
+	if slices.ContainsFunc(uses, func(u Use) bool { return !u.Capacity.measured() }) {
 		return nil
 	}
 	return uses

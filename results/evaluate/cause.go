@@ -13,11 +13,13 @@ import (
 // findCause returns the most likely cause of a miss.
 func (c *check) findCause() cause.Cause {
 	missed := c.violating()
-	if c.run.Cluster != nil {
+	if c.run.ChecksCluster() {
 		return cause.InCluster(c.run, c.Metric(), c.Subject, missed)
 	}
 	if c.Metric().Is(metrics.Memory) { // neither the volume nor the CPUs explain memory use
-		if peak, _ := c.Readings.Peak(); len(peak.Parts) > 0 {
+		peak, _ := c.Readings.Peak()
+		hasBreakdown := len(peak.Parts) > 0
+		if hasBreakdown {
 			return cause.Cause{Name: cause.Part}
 		}
 		return cause.Cause{Name: cause.Unknown}
@@ -53,7 +55,8 @@ func (c *check) causeOf(readings measure.Readings) cause.Cause {
 
 	// Start-ups and block loads are also measured with a warm page cache, which shows the CPUs' part in them.
 	startup := StartupOf(c.run, c.Metric())
-	startupIOBound := startup.Seconds > 0 && !startup.CPUBound()
+	isStartup := startup.Seconds > 0
+	startupIOBound := isStartup && !startup.CPUBound()
 	ioBound := startupIOBound || waitsForBlocks(c.run, readings)
 
 	miss := causeCase(c.run, readings)
@@ -82,7 +85,9 @@ func incidentCause(run *results.Run, in results.Incident) cause.Cause {
 		return cause.Cause{Name: cause.Blocked}
 	}
 	c := causeCase(run, nil)
-	if in.Kind == results.Stalled { // any round before a hang may show a throttle
+	if in.Kind == results.Stalled {
+		// Any round before a hang may show a throttle. These readings only carry the system statistics of their
+		// rounds, and have no measurement.
 		for i := range run.Rounds {
 			c.Readings = append(c.Readings, measure.Reading{Round: &run.Rounds[i]})
 		}

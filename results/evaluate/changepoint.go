@@ -79,8 +79,8 @@ func sustainedSlowdown(run *results.Run) []Finding {
 		f.Cause.Name = cause.CPU
 	}
 
-	// The thresholds on the slow rounds alone can make the outcome worse. The last such finding gives the
-	// cause.
+	// Evaluate the thresholds on the slow rounds alone, which can make the outcome worse. The last finding that
+	// does so gives the cause.
 	afterChange := thresholdsAfter(run, s.At)
 	for _, inconclusive := range afterChange.With(Inconclusive) {
 		if inconclusive.LimitedByCPUs() && inconclusive.Reason != TooFewSamples {
@@ -99,7 +99,7 @@ func sustainedSlowdown(run *results.Run) []Finding {
 }
 
 // thresholdsAfter evaluates the thresholds on the rounds that started at or after a time, in seconds since
-// the start of the run. Only the findings of the verdict are set.
+// the start of the run. The result has only its Findings set, so that the caller can use Verdict.With.
 func thresholdsAfter(run *results.Run, seconds float64) Verdict {
 	from := run.Started.Add(units.FromSeconds(seconds))
 	endOfTime := run.Started.Add(math.MaxInt64)
@@ -133,7 +133,8 @@ func findSlowdown(run *results.Run) (Slowdown, bool) {
 // detectSlowdowns returns the slowdown of each metric and subject that has one.
 func detectSlowdowns(run *results.Run) (slowdowns []Slowdown) {
 	for _, metric := range run.Rounds.Metrics() {
-		// In a short run, the latency of open-loop steps and of the canary depends on what ran before.
+		// Outside a soak, use only the metrics that are measured in isolation. The latency of the
+		// open-loop steps and of the canary (see results.Step) depends on what ran before.
 		comparableOverTime := metric.Is(metrics.Isolated) || run.Profile.Soak
 		if !comparableOverTime || metric == metrics.ClientDelay {
 			continue
@@ -251,7 +252,8 @@ func sliceLatencies(readings measure.Readings, origin time.Time) (samples []slic
 // there is no such index.
 func splitPoint(latencies []float64) (split int, ok bool) {
 	rough := pettitt(latencies)
-	if rough == 0 {
+	neverRises := rough == 0
+	if neverRises {
 		return 0, false
 	}
 	// Ranks locate the change only roughly, so refine it with a cutoff between fast and slow.

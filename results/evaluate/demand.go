@@ -59,7 +59,8 @@ func DemandOf(rec *results.Recording) *Demand {
 	requested := median(metrics.DemandProcessIOPS)
 	overloaded := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec)
 	coalesced := overloaded && requested > d.WriteIOPS
-	if d.WriteIOPS == 0 || coalesced {
+	deviceInvisible := d.WriteIOPS == 0
+	if deviceInvisible || coalesced {
 		d.WriteIOPS = requested
 		d.Source = metrics.DemandProcessIOPS
 	}

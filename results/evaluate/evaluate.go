@@ -56,7 +56,7 @@ func verdict(run *results.Run, ruleFindings []Finding) Verdict {
 	v.Findings = append(v.Findings, reducedLoad(run, v.Findings)...)
 	blameThinPool(run.Volume, v.Findings)
 
-	if v.Has(RuleNoopSync) && v.Durability.Risk() == 0 {
+	if v.Has(RuleNoopSync) && !v.Durability.AtRisk() {
 		v.Durability = system.DurabilitySuspect
 	}
 	v.NoopSyncTested = noopSyncTested(run)
@@ -84,7 +84,7 @@ func (v Verdict) MeasuredStatus() results.Status {
 		status = max(status, f.Outcome.Status())
 	}
 	isDecidedThreshold := func(f Finding) bool {
-		return f.Threshold != nil && f.Outcome != Skipped && f.Outcome != Undecided
+		return f.IsThreshold() && f.Outcome != Skipped && f.Outcome != Undecided
 	}
 	if !slices.ContainsFunc(v.Findings, isDecidedThreshold) {
 		return max(status, results.Inconclusive)
@@ -118,7 +118,7 @@ func (v Verdict) Deciding() (deciding []Finding) {
 		subject string
 	}
 	for _, group := range results.GroupBy(v.Findings, func(f Finding) row { return row{f.Metric(), f.Subject} }) {
-		if group[0].Threshold != nil {
+		if group[0].IsThreshold() {
 			deciding = append(deciding, slices.MinFunc(group, BySeverity))
 		}
 	}

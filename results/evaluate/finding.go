@@ -36,7 +36,8 @@ type Finding struct {
 	Incident *results.Incident `json:"incident,omitempty"` // of RuleIncident
 	Slowdown *Slowdown         `json:"slowdown,omitempty"` // of RuleSlowdown
 	Stalls   *Stalls           `json:"stalls,omitempty"`   // of RuleStalls
-	// Uses are the terms of a share.
+	// Uses are the demands and capacities that add up to Value. They are set only for a share metric, which is
+	// the fraction of the volume's capacity that the workload uses.
 	Uses []Use `json:"uses,omitempty"`
 	// Readings are the readings that a threshold was evaluated on, and Missed are the readings behind a miss.
 	Readings, Missed measure.Readings `json:"-"`
@@ -142,9 +143,12 @@ const (
 	DirSyncTooFast    Reason = "dir-sync-too-fast"    // its median, Value, is far below Bound, that of a file
 )
 
+// IsThreshold reports whether f is the finding of a threshold, rather than of a rule about the run as a whole.
+func (f Finding) IsThreshold() bool { return f.Threshold != nil }
+
 // Metric returns the metric of a threshold, and "" for any other rule.
 func (f Finding) Metric() metrics.Metric {
-	if f.Threshold == nil {
+	if !f.IsThreshold() {
 		return ""
 	}
 	return f.Threshold.Metric
@@ -153,7 +157,7 @@ func (f Finding) Metric() metrics.Metric {
 // ID returns the ID of a threshold's statistic, such as fsync.p99, the kind of an incident, or the rule.
 func (f Finding) ID() string {
 	switch {
-	case f.Threshold != nil:
+	case f.IsThreshold():
 		return f.Threshold.ID()
 	case f.Incident != nil:
 		return string(f.Incident.Kind)
@@ -171,10 +175,12 @@ func (f Finding) AboutDurability() bool {
 
 // AboutCapacity reports whether a miss of f means that the volume does not sustain a rate.
 func (f Finding) AboutCapacity() bool {
-	if f.Threshold == nil {
+	if !f.IsThreshold() {
 		return false
 	}
-	return f.Threshold.Op.HigherIsBetter() || f.Metric().Unit() == units.Ratio || f.Metric() == metrics.Backlog
+	isMinimum := f.Threshold.Op.HigherIsBetter()
+	isUtilization := f.Metric().Unit() == units.Ratio
+	return isMinimum || isUtilization || f.Metric() == metrics.Backlog
 }
 
 // AboutColdStart reports whether f concerns the time after a restart rather than steady load.
@@ -259,7 +265,7 @@ func (f Finding) rank() int {
 		return rankDurability
 	case f.Outcome == Undecided, f.Outcome == Skipped:
 		return rankUndecided
-	case f.Threshold == nil && !f.IsIncident(results.Aborted):
+	case !f.IsThreshold() && !f.IsIncident(results.Aborted):
 		return rankRunRule
 	case f.AboutCapacity() && f.Metric() != metrics.Backlog && f.valueMisses():
 		return rankShortage

@@ -45,6 +45,9 @@ type Headroom struct {
 	Saturation bool `json:"saturation,omitempty"`
 }
 
+// CanFail reports whether enough growth makes the resource fail the volume, rather than only warn.
+func (h Headroom) CanFail() bool { return h.Limit > 0 }
+
 // IsTime reports whether the resource is a time, of which less is better.
 func (h Headroom) IsTime() bool { return h.Unit == units.Seconds }
 
@@ -74,9 +77,9 @@ func resourceHeadrooms(run *results.Run, findings []Finding) []Headroom {
 // overallHeadroom returns the scarcest of the resources, which are sorted, as the headroom of the whole run.
 // It returns nil if that number would mislead:
 //
-//   - A shortage (a ratio below 1) does not show which load would pass if anything but a shortage makes the
-//     run fail or inconclusive.
-//   - Spare capacity also requires that the main resources were measured, and that the volume sustained the
+//   - Something other than a shortage of a resource makes the run fail or inconclusive. The ratio then does
+//     not show which load would pass.
+//   - The ratio is at least 1, but a main resource was not measured, or the volume did not sustain the
 //     workload at its present size.
 func overallHeadroom(run *results.Run, resources []Headroom, findings []Finding) *Headroom {
 	if len(resources) == 0 || !explainsRejection(resources, findings) {
@@ -109,11 +112,12 @@ func hasResource(resources []Headroom, metric metrics.Metric) bool {
 // sustainedWorkload reports whether the findings leave no doubt that the volume sustains the whole workload.
 func sustainedWorkload(run *results.Run, findings []Finding) bool {
 	for _, f := range findings {
+		// Only a part of the workload ran, or the volume became slower during the run.
 		unknownCapacity := f.Rule == RuleFullLoad || f.Rule == RuleSlowdown
 		if unknownCapacity {
 			return false
 		}
-		if f.Threshold == nil {
+		if !f.IsThreshold() {
 			continue
 		}
 		missedUnderLoad := f.IsProblem() && f.Value != nil && run.StepOf(f.Metric()).UnderLoad()
@@ -211,7 +215,7 @@ func growthUntilMiss(run *results.Run, t *profiles.Threshold, value float64) flo
 // is unknown.
 func spaceHeadroom(run *results.Run) (_ Headroom, ok bool) {
 	required, available := Space(run)
-	known := required > 0 && run.Volume.SizeBytes > 0
+	known := required > 0 && run.Volume.SizeKnown()
 	if !known {
 		return Headroom{}, false
 	}
@@ -236,12 +240,16 @@ func iopsSaturation(run *results.Run) (_ Headroom, ok bool) {
 		return Headroom{}, false
 	}
 	uses := Uses(run, *demand, metrics.IOPSShare)
-	if uses == nil || uses[0].Capacity.Value <= 0 {
+	if uses == nil {
+		return Headroom{}, false
+	}
+	iops := uses[0].Capacity // this share has a single use
+	if iops.Value <= 0 {
 		return Headroom{}, false
 	}
 	share := TotalShare(uses)
 	return Headroom{
 		Resource: metrics.IOPSShare, Ratio: max(1, 1/share), Required: 1, Measured: share, Unit: units.Ratio,
-		AtLeast: uses[0].Capacity.AtLeast, Status: results.Pass, Saturation: true,
+		AtLeast: iops.AtLeast, Status: results.Pass, Saturation: true,
 	}, true
 }

@@ -21,8 +21,8 @@ const (
 	minSyncs = 20
 )
 
-// noopSync withholds a pass if fsync cannot have made anything durable: it caused no I/O, or
-// it returned too fast.
+// noopSync returns a warning or an inconclusive finding if the fsyncs of files or of directories cannot have
+// made anything durable: they caused too little I/O, or they returned too fast.
 func noopSync(run *results.Run) []Finding {
 	if run.Volume.Durability.State == system.NotDurable { // the durability rule has stronger evidence
 		return nil
@@ -36,7 +36,8 @@ func noopSync(run *results.Run) []Finding {
 		f.Reason = FileSyncWithoutIO
 		return []Finding{f}
 	}
-	if f, found := syncsWithoutIO(run, dirSyncs, 1); found {
+	const dirWriters = 1
+	if f, found := syncsWithoutIO(run, dirSyncs, dirWriters); found {
 		f.Outcome = Warned
 		f.Reason = DirSyncWithoutIO
 		return []Finding{f}
@@ -70,7 +71,7 @@ func callSeconds(run *results.Run, operation metrics.Metric, median float64) flo
 // noopSyncTested reports whether the fsyncs of the run could be compared with a count of I/O requests.
 // Such a count needs the counters of a block device, or a FUSE daemon in the same PID namespace.
 func noopSyncTested(run *results.Run) bool {
-	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.Device.Name != "" {
+	if run.Volume.Durability.State == system.DurabilityUnknown && run.Volume.OnBlockDevice() {
 		return false // a device in software may drop the requests that it counts
 	}
 	return slices.ContainsFunc(run.Rounds.Readings(metrics.Fsync), func(r measure.Reading) bool {

@@ -29,11 +29,12 @@ func irreversible(run *results.Run, f Finding) bool {
 	switch {
 	case f.Rule == RuleSlowdown: // the volume may recover
 		return false
-	case f.Threshold == nil, worstRoundDecides(f.Threshold):
+	case !f.IsThreshold(), worstRoundDecides(f.Threshold):
 		return true
 	}
 	step := run.StepOf(f.Metric())
-	finished := step.Rounds > 0 && roundsMeasured(run, step) >= step.Rounds
+	hasPlannedRounds := step.Rounds > 0 // the canary has none
+	finished := hasPlannedRounds && roundsMeasured(run, step) >= step.Rounds
 	aborted := slices.ContainsFunc(run.Incidents, func(in results.Incident) bool {
 		return in.Kind == results.Aborted && in.Step == step.Name
 	})
@@ -52,7 +53,7 @@ func UndecidedSteps(run *results.Run) (names []string) {
 	}
 	for _, f := range v.With(Inconclusive, Undecided) {
 		step := run.StepOf(f.Metric())
-		decidable := f.Threshold != nil && worthRepeating(run, step, f)
+		decidable := f.IsThreshold() && worthRepeating(run, step, f)
 		if !decidable && f.Outcome == Inconclusive {
 			return nil
 		}

@@ -35,13 +35,15 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 		others:   Uses(run, *demand, metrics.ThroughputShare),
 		volume:   CapacityOf(rec, metrics.ReadThroughput),
 	}
-	if r.others == nil || r.volume.Value <= 0 {
+	lacksCapacity := r.others == nil || r.volume.Value <= 0
+	if lacksCapacity {
 		return nil
 	}
 	for i, g := range w.Streams {
 		readings := rec.Rounds.Readings(metrics.BlockLoad).Of(w.Subject(i))
 		stream := Capacity{Metric: metrics.BlockLoad, Value: readings.Median(), Readings: readings}
-		if g.HasRandomReads() && stream.Value <= 0 {
+		lacksBlockLoads := g.HasRandomReads() && stream.Value <= 0
+		if lacksBlockLoads {
 			return nil
 		}
 		r.streams = append(r.streams, stream)
@@ -124,7 +126,8 @@ func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
 		}
 		return !t.Passes(TotalShare(r.scaled(factor).uses()))
 	}
-	if misses(1) {
+	alreadyMisses := misses(1)
+	if alreadyMisses {
 		return workload.Bisect(minFactor, 1, misses)
 	}
 	return workload.Bisect(1, maxFactor, misses)
@@ -152,6 +155,7 @@ func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 		if w.Subject(i) == subject {
 			cachedDemand := reads.ColdThroughput() - reads.Throughput()
 			perStream := cachedDemand / float64(w.Streams[i].Count)
+			// A stream loads one block at a time, so it has the time of one CPU, and the same share applies.
 			return perStream >= busyCPUs*cachedThroughput
 		}
 	}

@@ -13,7 +13,8 @@ import (
 // findings of the thresholds.
 func reducedLoad(run *results.Run, findings []Finding) []Finding {
 	fraction := fractionOf(MostReducedStep(run))
-	if fraction >= 1 || len(run.Rounds.Readings(metrics.Backlog)) == 0 {
+	ranWorkload := len(run.Rounds.Readings(metrics.Backlog)) > 0
+	if fraction >= 1 || !ranWorkload {
 		return nil
 	}
 	f := Finding{Rule: RuleFullLoad, Outcome: Inconclusive, Value: &fraction}
@@ -35,7 +36,7 @@ func reducedLoad(run *results.Run, findings []Finding) []Finding {
 // MostReducedStep returns the step of the steady load or the step of the failover, whichever ran the smaller
 // fraction of the workload.
 func MostReducedStep(run *results.Run) results.Step {
-	steady := run.StepOf(metrics.Backlog)
+	steady := run.WorkloadStep()
 	failover := run.StepOf(metrics.WriteFullStateSync)
 	if fractionOf(failover) < fractionOf(steady) {
 		return failover
@@ -52,7 +53,8 @@ func semaphoreCanQueue(w workload.Workload) bool {
 	// A semaphore of this size is many times the queue depth at which the volume's capacity was measured.
 	const largeSemaphore = 1024
 	writers := w.StreamCount() + workload.Sum(w, workload.StreamGroup.DurableConsumers)
-	return w.Server.Semaphore > 0 && w.Server.Semaphore < min(writers, largeSemaphore)
+	sizeKnown := w.Server.Semaphore > 0
+	return sizeKnown && w.Server.Semaphore < min(writers, largeSemaphore)
 }
 
 // hasSpareCapacity reports whether the scaled demand passed every threshold on a share, including those on
@@ -76,7 +78,7 @@ func hasSpareCapacity(findings []Finding) bool {
 // threshold under the whole workload.
 func latenciesScale(run *results.Run, findings []Finding) bool {
 	for _, f := range findings {
-		if f.Threshold == nil || f.Value == nil {
+		if !f.IsThreshold() || f.Value == nil {
 			continue
 		}
 		reduced := fractionOf(run.StepOf(f.Metric())) < 1
@@ -104,8 +106,9 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 	return 1
 }
 
-// electionGrowth is growthToFullLoad for an election storm that ran beside a fraction of the workload. All
-// Raft groups voted, but they had more spare IOPS than the whole workload would leave.
+// electionGrowth returns the factor by which the elections of all Raft groups may take longer beside the whole
+// workload than beside the fraction that ran. All groups voted, but they had more spare IOPS than the whole
+// workload would leave, so the factor is the ratio of the spare IOPS.
 func electionGrowth(run *results.Run, fraction float64) float64 {
 	const maxShare = 0.95 // keeps the factor finite for a saturated volume
 	demand := DemandOf(&run.Recording)

@@ -14,7 +14,7 @@ var volumeRules = []func(*results.Run) []Finding{
 // applyRules applies the rules about the run as a whole.
 func applyRules(run *results.Run) []Finding {
 	findings := Incidents(run, run.Incidents)
-	if run.Cluster == nil && !run.Host.Qualifies() {
+	if !run.ChecksCluster() && !run.Host.Qualifies() {
 		return append(findings, Finding{Rule: RulePlatform, Outcome: Inconclusive})
 	}
 	if b := run.Baseline; b != nil && b.Status != results.Pass {
@@ -24,7 +24,7 @@ func applyRules(run *results.Run) []Finding {
 		}
 		findings = append(findings, Finding{Rule: RuleBaseline, Outcome: outcome})
 	}
-	if run.Cluster == nil {
+	if !run.ChecksCluster() {
 		for _, rule := range volumeRules {
 			findings = append(findings, rule(run)...)
 		}

@@ -25,7 +25,8 @@ func Space(run *results.Run) (required, available float64) {
 // the available bytes, and Bound is the required bytes.
 func freeSpace(run *results.Run) []Finding {
 	required, available := Space(run)
-	if run.Volume.SizeBytes == 0 || required <= available {
+	sizeUnknown := run.Volume.SizeBytes == 0
+	if sizeUnknown || required <= available {
 		return nil
 	}
 	return []Finding{{Rule: RuleSpace, Outcome: Failed, Value: &available, Bound: required}}
@@ -37,7 +38,8 @@ func freeSpace(run *results.Run) []Finding {
 func fileStoreLimit(run *results.Run) []Finding {
 	w := run.Workload
 	needed, available := Space(run)
-	if w.Server.MaxFileStore == 0 && needed <= available {
+	usesDefault := w.Server.MaxFileStore == 0
+	if usesDefault && needed <= available {
 		// The default is a share of the free space. The stored data fits into that share, but the max_bytes
 		// of the streams may reserve more.
 		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)

@@ -34,14 +34,15 @@ func applyThresholds(run *results.Run) (findings []Finding) {
 	return findings
 }
 
-// subjects returns the subjects for which a threshold on a metric is evaluated. There is always at least one,
-// so that a threshold cannot pass without data.
+// subjects returns the stream groups or servers for which a threshold on a metric is evaluated. There is
+// always at least one subject, if only "" for the whole run, so that a threshold cannot pass without data.
 func subjects(run *results.Run, metric metrics.Metric, readings measure.Readings) []string {
 	// In a running cluster, a server without a probe or a group without measured gets must not pass either,
 	// so the subjects include those without readings.
 	if cluster := run.Cluster; cluster != nil {
+		ranWorkload := cluster.Seconds > 0
 		switch {
-		case metric == metrics.FsyncDelay && cluster.Seconds > 0 && len(cluster.Servers) > 0:
+		case metric == metrics.FsyncDelay && ranWorkload && len(cluster.Servers) > 0:
 			return cluster.Servers
 		case metric == metrics.Get && len(readings) > 0 && run.Workload.GetRate() > 0:
 			return groupsWithGets(run.Workload)
@@ -66,8 +67,9 @@ func groupsWithGets(w workload.Workload) (names []string) {
 // loadOf returns the workload that t refers to if t is relative to the message rate. A test cluster may run
 // less than the run's workload, and then cannot complete operations at a higher rate than its own load.
 func loadOf(run *results.Run, t profiles.Threshold) workload.Workload {
-	if load := run.StepOf(t.Metric).Load; load != nil && t.Stat.Name == profiles.StatRate {
-		return *load
+	testClusterLoad := run.StepOf(t.Metric).Load
+	if testClusterLoad != nil && t.Stat.Name == profiles.StatRate {
+		return *testClusterLoad
 	}
 	return run.Workload
 }
@@ -100,7 +102,7 @@ func worstRoundDecides(t *profiles.Threshold) bool {
 // evidence, makes a miss inconclusive if the CPUs are its cause, and applies the threshold's level.
 func (c *check) decide() {
 	c.compare()
-	aboutClusterServer := c.run.Cluster != nil && c.Subject != "" && c.Metric().Is(metrics.PerServer)
+	aboutClusterServer := c.run.ChecksCluster() && c.Subject != "" && c.Metric().Is(metrics.PerServer)
 	switch {
 	case c.Outcome == Passed:
 		c.requireEvidence()
@@ -188,19 +190,20 @@ func (c *check) compareValue(value float64) {
 	}
 }
 
-// compareRate compares the rate of the median round; see Capacity.
+// compareRate compares the threshold with the rate that the volume delivers, which is normally that of the
+// median round; see Capacity.
 func (c *check) compareRate() {
 	capacity := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
 		rate, _ := results.StatOf(c.Threshold.Stat, r)
 		return rate
 	})
-	if len(capacity.Readings) == 0 {
+	if !capacity.measured() {
 		c.Outcome = NotMeasured
 		return
 	}
 	// Streams fsync in parallel, so a test cluster that ran only some of the streams reaches a lower rate.
-	load := c.run.StepOf(c.Metric()).Load
-	ranFewerStreams := load != nil && load.StreamCount() < c.run.Workload.StreamCount()
+	testClusterLoad := c.run.StepOf(c.Metric()).Load
+	ranFewerStreams := testClusterLoad != nil && testClusterLoad.StreamCount() < c.run.Workload.StreamCount()
 	if c.Metric() == metrics.PublishRate && ranFewerStreams {
 		capacity.AtLeast = true
 	}
@@ -214,7 +217,8 @@ func (c *check) compareShare() {
 	if demand := DemandOf(&c.run.Recording); demand != nil {
 		c.Uses = Uses(c.run, *demand, c.Metric())
 	}
-	if c.Uses == nil {
+	lacksDemandOrCapacity := c.Uses == nil
+	if lacksDemandOrCapacity {
 		c.setMissing()
 		return
 	}
@@ -223,7 +227,8 @@ func (c *check) compareShare() {
 	c.applyCapacityCaveats(largest.Capacity, c.Readings)
 }
 
-// compareWarmup compares the longest wait during a warm-up.
+// compareWarmup compares the threshold with the max latency of a get or a KV put while the page cache refills
+// after a reboot.
 func (c *check) compareWarmup() {
 	reads := RandomReadsOf(c.run)
 	if reads == nil {
@@ -233,7 +238,8 @@ func (c *check) compareWarmup() {
 	c.compareDerived(reads.Warmup().MaxWait, c.run.Rounds.Readings(metrics.BlockLoad))
 }
 
-// compareDerived compares the value of a metrics.Derived metric, which rests on the given readings.
+// compareDerived compares the value of a metrics.Derived metric. Such a metric has no readings of its own, so
+// the finding gets the readings that the value was computed from, and each of them counts with that value.
 func (c *check) compareDerived(value float64, readings measure.Readings) {
 	c.Readings = readings
 	c.values = slices.Repeat([]float64{value}, len(readings))
@@ -243,7 +249,7 @@ func (c *check) compareDerived(value float64, readings measure.Readings) {
 // setMissing sets the outcome of a metrics.Derived metric that lacks its demand or its capacity.
 func (c *check) setMissing() {
 	switch {
-	case c.run.StepOf(c.Metric()).Skipped, c.run.StepOf(metrics.Backlog).Skipped:
+	case c.run.StepOf(c.Metric()).Skipped, c.run.WorkloadStep().Skipped:
 		c.Outcome = Skipped
 	case DemandOf(&c.run.Recording) == nil:
 		c.Outcome = NotMeasured
@@ -263,7 +269,7 @@ func (c *check) applyCapacityCaveats(capacity Capacity, missed measure.Readings)
 	case capacity.AtLeast:
 		c.ValueKind = LowerBound
 	}
-	if capacity.DroppedFrom > 0 {
+	if capacity.dropped() {
 		c.Reason = RateDropped
 		c.Bound = capacity.DroppedFrom
 	}
@@ -308,7 +314,7 @@ func (c *check) compareQuantile(latency *measure.Distribution) {
 		c.ValueKind = LowerBound
 	}
 
-	samples := latency.Count() + latency.Lost()
+	samples := latency.Attempted()
 	if samples < measure.MinSamples(q) {
 		c.decideWithFewSamples(latency)
 		return
@@ -379,7 +385,7 @@ func (c *check) requireEvidence() {
 
 // roundsMeasured returns the number of rounds that a step completed: the highest number of measurements of
 // any one metric and subject. Other metrics may be missing from some rounds, such as WriteFullState after an
-// aborted election storm.
+// aborted round of elections.
 func roundsMeasured(run *results.Run, step results.Step) (most int) {
 	type series struct {
 		metric  metrics.Metric

@@ -92,8 +92,9 @@ func (d *Distribution) WithCensored() *Distribution {
 // QuantileOfAll returns the q-quantile (0 to 1) in seconds, ranking lost operations as the slowest.
 // If the quantile falls among the lost operations, value is the longest known latency and atLeast is true.
 func (d *Distribution) QuantileOfAll(q float64) (value float64, atLeast bool) {
-	rank := q * float64(d.Count()+d.Lost())
-	if rank > float64(d.Count()) {
+	rank := q * float64(d.Attempted())
+	amongLost := rank > float64(d.Count())
+	if amongLost {
 		return d.WithCensored().Max(), true
 	}
 	return d.Quantile(rank / float64(d.Count())), false

@@ -22,7 +22,7 @@ func MinSamples(q float64) int64 { return int64(math.Round(1 / (1 - q))) }
 // threshold seconds. An operation that was abandoned before the threshold counts only for the high
 // end.
 func (d *Distribution) FractionAbove(threshold float64) Interval {
-	total := d.Count() + d.Lost()
+	total := d.Attempted()
 	return Interval{
 		Low:  binomialInterval(d.CertainlyAbove(threshold), total).Low,
 		High: binomialInterval(d.CountAbove(threshold)+d.Lost(), total).High,

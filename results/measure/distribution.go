@@ -60,6 +60,9 @@ func (d *Distribution) Count() int64 {
 // failed, could not be sent, or did not finish.
 func (d *Distribution) Lost() int64 { return d.Failed + d.Missed + d.Unfinished }
 
+// Attempted returns the number of all operations: those with a latency, and the lost ones.
+func (d *Distribution) Attempted() int64 { return d.Count() + d.Lost() }
+
 // Quantile returns the q-quantile (0 to 1) in seconds, rounded up to 3 significant figures. It
 // returns NaN if there are no operations.
 func (d *Distribution) Quantile(q float64) float64 {

@@ -19,7 +19,7 @@ type Percentiles struct {
 // Percentiles summarizes the latencies of all readings.
 func (readings Readings) Percentiles() Percentiles {
 	d := readings.Merged()
-	p := Percentiles{Count: d.Count() + d.Lost(), Incomplete: d.Lost()}
+	p := Percentiles{Count: d.Attempted(), Incomplete: d.Lost()}
 	quantile := func(q float64) *float64 {
 		if p.Count < MinSamples(q) {
 			return nil

@@ -54,7 +54,7 @@ func (readings Readings) Where(keep func(Reading) bool) Readings {
 	return slices.DeleteFunc(slices.Clone(readings), func(r Reading) bool { return !keep(r) })
 }
 
-// Of returns the readings of one subject.
+// Of returns the readings of one subject: a stream group or a server; see Measurement.Subject.
 func (readings Readings) Of(subject string) Readings {
 	return readings.Where(func(r Reading) bool { return r.Subject == subject })
 }
@@ -72,7 +72,8 @@ func (readings Readings) Subjects() (names []string) {
 // Rounds returns the rounds of the readings. A round with readings of several subjects appears only once.
 func (readings Readings) Rounds() (rounds Rounds) {
 	for i, r := range readings {
-		if i == 0 || r.Round != readings[i-1].Round {
+		startsRound := i == 0 || r.Round != readings[i-1].Round
+		if startsRound {
 			rounds = append(rounds, *r.Round)
 		}
 	}
@@ -88,7 +89,7 @@ func (readings Readings) Merged() *Distribution {
 	return whole
 }
 
-// Values returns the finite single values.
+// Values returns the Value of each reading that has a finite one. It skips latency distributions.
 func (readings Readings) Values() (values []float64) {
 	for _, r := range readings {
 		if r.Value != nil && IsFinite(*r.Value) {

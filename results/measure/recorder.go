@@ -82,6 +82,7 @@ func (s *Shard) Record(end, d time.Duration) {
 // interval that it lasted, rounded to the nearest number and at least once. Each count has the full latency.
 func (s *Shard) RecordSpan(end, d, interval time.Duration) {
 	s.Record(end, d)
+	// A remainder of at least half an interval rounds up to one more count.
 	for left := d - interval; left >= interval/2; left -= interval {
 		s.count(end, d)
 	}
@@ -155,8 +156,9 @@ func (s *Shard) addStall(at, took int64) {
 // distribution converts the shard to a Distribution.
 func (s *Shard) distribution() *Distribution {
 	d := &Distribution{Clamped: s.clamped}
-	if s.min > s.max {
-		return d // nothing was recorded
+	isEmpty := s.min > s.max // as newShard left them
+	if isEmpty {
+		return d
 	}
 	d.hist = newPacked()
 	lastBin := fineIndex(s.max)

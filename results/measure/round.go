@@ -37,8 +37,8 @@ func (r *Round) Add(measured ...Measurement) { r.Measurements = append(r.Measure
 // and otherwise Value.
 type Measurement struct {
 	Metric metrics.Metric `json:"metric"`
-	// Subject names the stream group or the server that was measured. It is empty for the whole
-	// volume, and for the only group of a workload.
+	// Subject names the stream group or the server that was measured; it is not a NATS subject. It is empty
+	// for the whole volume, and for the only group of a workload.
 	Subject string        `json:"subject,omitempty"`
 	Latency *Distribution `json:"latency,omitempty"`
 	Value   *float64      `json:"value,omitempty"`

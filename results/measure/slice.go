@@ -76,7 +76,8 @@ func joinEqual(sorted []slice) []slice {
 	joined := sorted[:0]
 	for _, s := range sorted {
 		last := len(joined) - 1
-		if last < 0 || joined[last].index != s.index {
+		hasNewIndex := last < 0 || joined[last].index != s.index
+		if hasNewIndex {
 			joined = append(joined, s)
 			continue
 		}

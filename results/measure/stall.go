@@ -42,7 +42,8 @@ func MergeStalls(stalls []Stall) []Stall {
 	for _, s := range sorted {
 		s = s.clippedToRound()
 		last := len(merged) - 1
-		if last >= 0 && s.begin() <= merged[last].At {
+		overlapsLast := last >= 0 && s.begin() <= merged[last].At
+		if overlapsLast {
 			end := max(merged[last].At, s.At)
 			merged[last] = Stall{At: end, Seconds: end - merged[last].begin()}
 			continue

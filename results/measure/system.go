@@ -45,7 +45,8 @@ func (c *Cache) Cold() bool {
 	}
 	// The kernel keeps a few pages that are in use. One in a thousand is less than one per 2 MiB block.
 	tolerated := c.Pages / 1000
-	return c.Unknown == "" && c.Resident <= tolerated
+	wasChecked := c.Unknown == ""
+	return wasChecked && c.Resident <= tolerated
 }
 
 // SemaphoreWaits holds nats-server's own counters (Varz.DiskIOWaitStats) of waits for its I/O
@@ -124,8 +125,9 @@ func (s SystemStats) CPULost() float64 {
 	}
 	lost := s.CPU.Steal + s.CPU.Throttled
 	usedByOthers := max(0, s.CPU.Busy-s.CPU.Own-s.CPU.Volume)
+	hasPSI := s.Pressure != nil
 	switch {
-	case s.Pressure != nil: // other processes count only for the time in which tasks waited for a CPU
+	case hasPSI: // other processes count only for the time in which tasks waited for a CPU
 		lost = max(lost, s.Pressure.CPU*usedByOthers)
 	case s.CPU.Busy >= cpuCrowded:
 		lost = max(lost, usedByOthers)

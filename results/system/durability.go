@@ -45,6 +45,9 @@ func (s DurabilityState) Risk() int {
 	return 0
 }
 
+// AtRisk reports whether there is any evidence against the volume.
+func (s DurabilityState) AtRisk() bool { return s.Risk() > 0 }
+
 // Label returns the state for display, such as "not durable". The zero value is unknown.
 func (s DurabilityState) Label() string {
 	state := cmp.Or(s, DurabilityUnknown)
@@ -251,8 +254,9 @@ func (r MountRule) classify(fsType string, options []string) (_ Durability, ok b
 	if !r.appliesToType(fsType) {
 		return Durability{}, false
 	}
-	subject := fsType
-	if r.Options != nil {
+	subject := fsType // of the sentence that r.Reason completes
+	needsOption := r.Options != nil
+	if needsOption {
 		i := slices.IndexFunc(options, func(option string) bool { return slices.Contains(r.Options, option) })
 		if i < 0 {
 			return Durability{}, false
@@ -290,7 +294,8 @@ func MountType(fsType, source string) string {
 		name = "davfs"
 	}
 	withSubtype := "fuse." + strings.ToLower(name)
-	if slices.ContainsFunc(mountRules, func(r MountRule) bool { return slices.Contains(r.Types, withSubtype) }) {
+	isKnown := slices.ContainsFunc(mountRules, func(r MountRule) bool { return slices.Contains(r.Types, withSubtype) })
+	if isKnown {
 		return withSubtype
 	}
 	return fsType

@@ -22,7 +22,7 @@ type Host struct {
 }
 
 // Qualifies reports whether a volume can get a verdict on h. A verdict needs direct I/O and control of
-// the page cache, which storebench has only on Linux.
+// the page cache, which storebench has only on Linux. A host whose OS was not recorded qualifies too.
 func (h Host) Qualifies() bool { return h.OS == "linux" || h.OS == "" }
 
 // UsableCPUs returns the number of CPUs that a run may use, which a quota can make fractional.
@@ -85,11 +85,11 @@ func isOnDisk(device, disk string) bool {
 	if disk == "" || !hasPrefix {
 		return false
 	}
-	if partition == "" {
+	if partition == "" { // the whole disk
 		return true
 	}
-	// If the name of the disk ends in a digit, a "p" precedes the number of the partition.
-	if strings.TrimRight(disk, digits) != disk {
+	diskEndsInDigit := strings.TrimRight(disk, digits) != disk
+	if diskEndsInDigit { // a "p" then precedes the number of the partition
 		if !strings.HasPrefix(partition, "p") {
 			return false
 		}

@@ -49,6 +49,12 @@ type Volume struct {
 	Notes []string `json:"notes,omitempty"`
 }
 
+// OnBlockDevice reports whether the volume is known to be on a block device.
+func (v Volume) OnBlockDevice() bool { return v.Device.Name != "" }
+
+// SizeKnown reports whether the size and the free space of the volume were determined.
+func (v Volume) SizeKnown() bool { return v.SizeBytes > 0 }
+
 // Devices returns the names of the block devices, from the file system's own down to the disks.
 func (v Volume) Devices() (names []string) {
 	add := func(d Device) {
