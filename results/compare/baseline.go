@@ -46,9 +46,11 @@ func (b *Baseline) Apply(run *results.Run) {
 	groups := Sides([]Source{NewSource(b.Run, "")}, []Source{NewSource(run, "")})
 	c := newComparison(groups, Options{Reference: groups[0].Name, Threshold: &b.Threshold})
 	err := c.testAgainstReference()
+	current := c.Candidates[1] // the baseline is first
+	const includeNonessential = true
 	run.Baseline = &results.Baseline{
 		Started: b.Run.Started, Threshold: b.Threshold, Status: results.Inconclusive,
-		Changes: c.Changes, Unmatched: c.Candidates[1].Unmatched, Differences: differences(groups, true),
+		Changes: c.Changes, Unmatched: current.Unmatched, Differences: differences(groups, includeNonessential),
 	}
 	regressed := func(change results.Change) bool { return *change.Status == results.Fail }
 	switch {

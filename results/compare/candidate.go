@@ -48,13 +48,13 @@ type Candidate struct {
 // headroom, and by the margin of their worst problem. Candidates without a verdict come last.
 func byRank(a, b *Candidate) int {
 	verdict := func(c *Candidate) results.Status {
-		if c.Verdict == nil {
-			return results.Fail + 1
+		if !c.HasResult() {
+			return results.Fail + 1 // worse than any verdict
 		}
 		return *c.Verdict
 	}
 	risk := func(c *Candidate) int {
-		if c.Verdict == nil {
+		if !c.HasResult() {
 			return math.MaxInt
 		}
 		return c.Durability.Risk()
@@ -85,11 +85,14 @@ func (c *Candidate) problemMargin() float64 {
 	return 0
 }
 
+// HasResult reports whether the candidate has a run, and therefore a Verdict.
+func (c *Candidate) HasResult() bool { return c.Verdict != nil }
+
 // Sustains reports whether the candidate is known to sustain its workload.
-func (c *Candidate) Sustains() bool { return c.Verdict != nil && *c.Verdict <= results.Warn }
+func (c *Candidate) Sustains() bool { return c.HasResult() && *c.Verdict <= results.Warn }
 
 // Fails reports whether the candidate is known not to sustain its workload.
-func (c *Candidate) Fails() bool { return c.Verdict != nil && *c.Verdict == results.Fail }
+func (c *Candidate) Fails() bool { return c.HasResult() && *c.Verdict == results.Fail }
 
 // recommend sets the status of a ranking and picks its first candidate if that qualifies.
 func (c *Comparison) recommend() {

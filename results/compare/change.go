@@ -34,7 +34,8 @@ func newChange(base, changed *series) results.Change {
 	}
 	c.Ratio = measure.FiniteOrNil(c.New.Median / c.Base.Median)
 	noise := math.Exp(measure.DifferenceMargin(base.logSamples(), changed.logSamples()))
-	if min(c.Base.Runs, c.New.Runs) < minRuns {
+	tooFewRuns := min(c.Base.Runs, c.New.Runs) < minRuns
+	if tooFewRuns {
 		noise = max(noise, runNoise)
 	}
 	if !measure.IsFinite(noise) {

@@ -38,6 +38,13 @@ type Comparison struct {
 	Hints    []Hint   `json:"hints,omitempty"`
 }
 
+// HasReference reports whether the candidates are tested against a reference, rather than only ranked.
+func (c *Comparison) HasReference() bool { return c.Reference != "" }
+
+// HasGate reports whether the comparison is a regression gate: it fails if a metric is worse than in the
+// reference by more than Threshold.
+func (c *Comparison) HasGate() bool { return c.Threshold != nil }
+
 // Hint is a command that the user may want to run next.
 type Hint struct {
 	Purpose string `json:"purpose"`
@@ -87,7 +94,10 @@ type Options struct {
 	Threshold *float64
 }
 
-// New compares groups. It returns an error if the runs cannot be compared as o requests.
+// New evaluates each group as a candidate and ranks the candidates. If o names a reference, it tests the
+// other candidates for changes against that one. Otherwise it recommends the best candidate, if that
+// qualifies. It returns an error if a run is given twice, or if the reference does not exist or shares no
+// metric with the others.
 func New(groups []Group, o Options) (*Comparison, error) {
 	if err := checkDistinct(groups); err != nil {
 		return nil, err
@@ -95,10 +105,11 @@ func New(groups []Group, o Options) (*Comparison, error) {
 	c := newComparison(groups, o)
 	evaluateAll(c.Candidates)
 	slices.SortStableFunc(c.Candidates, byRank)
-	c.Differences = differences(groups, o.Reference != "")
-	_, workloads := workloadNumbers(allRuns(groups))
-	c.MixedWorkloads = workloads > 1
-	if o.Reference != "" {
+	includeNonessential := c.HasReference() // the volumes of a ranking are expected to differ in those settings
+	c.Differences = differences(groups, includeNonessential)
+	_, workloadCount := workloadNumbers(allRuns(groups))
+	c.MixedWorkloads = workloadCount > 1
+	if c.HasReference() {
 		return c, c.testAgainstReference()
 	}
 	c.recommend()
@@ -152,10 +163,11 @@ func (c *Comparison) RequireAll() {
 
 // GateStatus returns the candidate's verdict, or at best Inconclusive if any of its results is missing.
 func (c *Candidate) GateStatus() results.Status {
+	lacksSomeResult := c.Reason != ""
 	switch {
-	case c.Verdict == nil:
+	case !c.HasResult():
 		return results.Inconclusive
-	case c.Reason != "":
+	case lacksSomeResult:
 		return max(*c.Verdict, results.Inconclusive)
 	}
 	return *c.Verdict

@@ -27,7 +27,7 @@ type setting struct {
 func (s setting) get(run *results.Run) string { return cmp.Or(fmt.Sprint(s.value(run)), "none") }
 
 // settings are compared between runs, to report differences and to validate a baseline. settingsOf adds the
-// fields of the workloads. The second value of each row is essential.
+// fields of the workloads. Each row has the name, whether the setting is essential, and how to read it.
 var settings = []setting{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
@@ -63,13 +63,13 @@ func testCluster(r *results.Run) *results.TestCluster {
 // any of the runs has. The added settings have values only for these runs.
 func settingsOf(runs ...*results.Run) []setting {
 	fieldsByRun := map[*results.Run]map[string]string{}
-	anyRun := map[string]string{} // only its keys matter
+	fieldNames := map[string]string{} // only its keys matter
 	for _, run := range runs {
 		fieldsByRun[run] = workloadSettings(run.Workload)
-		maps.Copy(anyRun, fieldsByRun[run])
+		maps.Copy(fieldNames, fieldsByRun[run])
 	}
 	all := slices.Clone(settings)
-	for _, name := range slices.Sorted(maps.Keys(anyRun)) {
+	for _, name := range slices.Sorted(maps.Keys(fieldNames)) {
 		value := func(r *results.Run) any { return fieldsByRun[r][name] }
 		all = append(all, setting{name: name, essential: true, value: value})
 	}
@@ -153,11 +153,11 @@ func cgroupLimits(run *results.Run) any {
 	return strings.Join(items, ", ")
 }
 
-// differences returns the essential settings in which the runs of groups differ, or all such
-// settings if detailed is set.
-func differences(groups []Group, detailed bool) (found []results.Difference) {
+// differences returns the settings in which the runs of groups differ. It compares only the essential
+// settings, unless includeNonessential is set.
+func differences(groups []Group, includeNonessential bool) (found []results.Difference) {
 	for _, s := range settingsOf(allRuns(groups)...) {
-		if !s.essential && !detailed {
+		if !s.essential && !includeNonessential {
 			continue
 		}
 		values := map[string][]string{} // the names of the groups that have each value

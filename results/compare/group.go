@@ -34,7 +34,8 @@ type Grouping struct {
 // distinguished by location.
 func ByVolume(runs []Source, by []string) (groups []Group, how Grouping) {
 	runs, how.Duplicates = distinct(runs)
-	unlabeled := slices.DeleteFunc(runsOf(runs), func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 })
+	isLabeled := func(run *results.Run) bool { return len(selectLabels(run, by)) > 0 }
+	unlabeled := slices.DeleteFunc(runsOf(runs), isLabeled)
 	how.Unlabeled = len(unlabeled)
 	how.By = by
 	locations := locationNames(unlabeled)
@@ -69,7 +70,8 @@ func splitByWorkload(volume Group, numbers map[*results.Run]int) (groups []Group
 	return groups
 }
 
-// distinct keeps the first source of each run. duplicates is as in Grouping.Duplicates.
+// distinct keeps the first source of each run. For every other source, duplicates has its file and the file
+// of the source that was kept.
 func distinct(sources []Source) (kept []Source, duplicates [][2]string) {
 	for _, same := range results.GroupBy(sources, func(s Source) string { return s.ID }) {
 		kept = append(kept, same[0])

@@ -29,12 +29,11 @@ func (c *Comparison) testAgainstReference() error {
 		status = max(status, candidate.statusAgainst(reference))
 	}
 
-	hasGate := c.Threshold != nil
-	failsWithoutMetrics := hasGate && status == results.Fail
+	failsWithoutMetrics := c.HasGate() && status == results.Fail
 	if len(c.Changes) == 0 && !failsWithoutMetrics {
 		return ErrNothingInCommon
 	}
-	if hasGate {
+	if c.HasGate() {
 		for i, change := range c.Changes {
 			changeStatus := gate(change, *c.Threshold)
 			c.Changes[i].Status = &changeStatus
@@ -75,11 +74,11 @@ func (c *Candidate) statusAgainst(reference *Candidate) results.Status {
 	return results.Pass
 }
 
-// Blind returns the changes in which the regression gate could have missed a regression, and nil without a
-// gate.
+// Blind returns the changes in which the regression gate is blind: noise or the CPUs could have hidden a
+// regression. It returns nil without a gate.
 func (c *Comparison) Blind() (blind []results.Change) {
 	for _, change := range c.Changes {
-		if c.Threshold != nil && change.Blind(*c.Threshold) {
+		if c.HasGate() && change.Blind(*c.Threshold) {
 			blind = append(blind, change)
 		}
 	}
@@ -89,7 +88,7 @@ func (c *Comparison) Blind() (blind []results.Change) {
 // Failed returns the candidates that fail the regression gate whatever their metrics: they fail while the
 // reference does not, or their volume hung or returned an error. It returns nil without a gate.
 func (c *Comparison) Failed() (failed []*Candidate) {
-	if c.Reference == "" || c.Threshold == nil {
+	if !c.HasReference() || !c.HasGate() {
 		return nil
 	}
 	for _, candidate := range c.Candidates[1:] {
@@ -135,7 +134,8 @@ func missingFrom(side, other []Source) (names []string) {
 	for _, source := range other {
 		for _, step := range source.Run.Steps {
 			hasRounds := func(s Source) bool { return len(s.Run.Rounds.OfStep(step.Name)) > 0 }
-			measured := step.Rounds > 0 && hasRounds(source)
+			scheduled := step.Rounds > 0 // unlike the stall probe, which runs alongside the other steps
+			measured := scheduled && hasRounds(source)
 			if measured && !slices.ContainsFunc(side, hasRounds) {
 				names = append(names, step.Name)
 			}

@@ -38,7 +38,7 @@ var (
 // series is one metric across the runs of a candidate.
 type series struct {
 	id   string // stable ID, such as fsync.p50
-	name string // id with the subject, if there is one; equal for the same series of different candidates
+	name string // id with the stream group or server, if any; matches the series across candidates
 	unit units.Unit
 	// runs has the value of each round of each run.
 	runs   [][]float64
@@ -70,15 +70,19 @@ func (s *series) logSamples() (logs []float64) {
 	return logs
 }
 
-// generatorShare is the share of all CPUs from which a probe cannot keep a fast device's queue full. On
-// two CPUs, write-iops used 0.28 to 0.43 at its ceiling, and under 0.19 at a limit of 3,000 IOPS.
+// generatorShare is the share of all CPUs from which a probe counts as CPU-bound: it cannot submit I/O fast
+// enough to keep a fast device's queue full. On two CPUs, write-iops used 0.28 to 0.43 at its ceiling, and
+// under 0.19 at a limit of 3,000 IOPS.
 const generatorShare = 0.25
 
 // cpuBound reports whether the probe's own CPU use limited every round.
 func (s *series) cpuBound() bool {
-	return !slices.ContainsFunc(s.rounds, func(r measure.Round) bool {
-		return r.System.CPU == nil || r.System.CPU.Own < generatorShare
-	})
+	for _, r := range s.rounds {
+		if r.System.CPU == nil || r.System.CPU.Own < generatorShare {
+			return false
+		}
+	}
+	return true
 }
 
 // summary returns the series as one side of a change.
@@ -118,7 +122,8 @@ func findSeries(list []*series, name string) *series {
 // seriesOfRun returns the series of one run.
 func seriesOfRun(run *results.Run) (list []*series) {
 	compared := volumeMetrics
-	if run.Cluster != nil {
+	checksCluster := run.Cluster != nil
+	if checksCluster {
 		compared = clusterMetrics
 	}
 	for _, m := range compared {
