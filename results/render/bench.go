@@ -22,7 +22,8 @@ type Bench struct {
 	tables []capacity.Table
 }
 
-// NewBench summarizes the cells of b.
+// NewBench summarizes the cells of b. A cell is one probe with one combination of settings, and becomes a row
+// of that probe's table.
 func NewBench(b *results.Bench) Bench { return Bench{b, capacity.Tables(b)} }
 
 // File returns the result file.
@@ -38,14 +39,15 @@ func (r Bench) Write(w io.Writer, format string, o Options) error {
 	case "summary":
 		return writeJSON(w, r.summary())
 	}
-	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, format == "text") })
+	terminal := format == "text"
+	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, terminal) })
 }
 
 // page lays out a table for each probe, and the conclusions. The conclusions come first, except on a
 // terminal, where they come last so that they are next to the prompt.
 func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 	p := page.Page{Command: r.Volume.Path, Lines: r.header()}
-	if figures != nil {
+	if figures.enabled() {
 		title := page.Line{Name: "Benchmark", Value: "Latency distributions of nats-server's storage operations"}
 		p.Lines = slices.Insert(p.Lines, 0, title)
 	}
@@ -67,7 +69,7 @@ func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
 func (r Bench) resultParts(figures *chartSet, o Options) (parts []page.Part) {
 	for _, t := range r.tables {
 		part := benchTable(t)
-		if figures != nil {
+		if figures.enabled() {
 			part.Figure = figures.add(r.charts(t)...)
 		}
 		if o.Histogram {
@@ -90,13 +92,19 @@ func (r Bench) cell(step string) results.Cell {
 	return results.Cell{}
 }
 
+// runsWorkload reports whether a cell runs the workload, rather than a fixed number of concurrent operations.
+func runsWorkload(s results.Settings) bool { return s.Concurrency == 0 }
+
+// usesSemaphore reports whether the I/O semaphore affects a cell's probe.
+func usesSemaphore(s results.Settings) bool { return s.Semaphore > 0 }
+
+// header returns the lines that a benchmark begins with: what was measured, and how to read the tables.
 func (r Bench) header() (lines page.Lines) {
 	s := r.Workload.Server
 	lines.Add("Volume", volumeLine(r.Volume, r.Volume.Durability.State))
 	lines.Add("Server", fmt.Sprintf("nats-server %s, sync_interval=%s, %s",
 		cmp.Or(s.Version, r.Tool.NATSServer), s.SyncInterval, units.Plural(r.Host.CPUs, "CPU")))
-	runsWorkload := func(c results.Cell) bool { return c.Concurrency == 0 }
-	if slices.ContainsFunc(r.Cells, runsWorkload) {
+	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return runsWorkload(c.Settings) }) {
 		lines = append(lines, workloadLines(r.Workload)...)
 	}
 	if len(r.Steps) > 0 {
@@ -149,7 +157,7 @@ func (r Bench) conclusions() []string {
 	comparedSemaphores := capacity.MostAffected(r.tables) != nil
 	if comparedSemaphores {
 		size := capacity.RecommendedSemaphore(r.tables)
-		defaultSize := capacity.RecommendedSemaphore(nil)
+		defaultSize := capacity.RecommendedSemaphore(nil) // without measurements, it is nats-server's default
 		advice := fmt.Sprintf("Set `max_concurrent_io: %d`.", size)
 		if size == defaultSize {
 			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: "+
@@ -165,21 +173,21 @@ func (r Bench) conclusions() []string {
 func (r Bench) semaphoreConclusion() string {
 	effect := capacity.MostAffected(r.tables)
 	if effect == nil {
-		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return c.Semaphore > 0 }) {
+		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return usesSemaphore(c.Settings) }) {
 			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
 		}
 		return ""
 	}
 	i := slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == effect.Small.Probe })
 	t := r.tables[i]
-	mean := func(row capacity.Row) string {
+	describeMean := func(row capacity.Row) string {
 		if row.Mean == nil || row.Latency.Incomplete > 0 {
 			return fmt.Sprint("unknown (timeouts) with ", row.Semaphore)
 		}
 		return fmt.Sprintf("%s ms with %d", formatMillis(*row.Mean), row.Semaphore)
 	}
-	subject := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
-	evidence := fmt.Sprintf("%s is %s, and %s", subject, mean(effect.Small), mean(effect.Large))
+	latencyName := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
+	evidence := fmt.Sprintf("%s is %s, and %s", latencyName, describeMean(effect.Small), describeMean(effect.Large))
 	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
 	switch {
 	case effect.Small.Latency.Count == 0:
@@ -203,7 +211,7 @@ func (r Bench) semaphoreLoads() string {
 	for _, c := range r.Cells {
 		switch {
 		case c.Semaphore == 0: // the probe does not use the semaphore
-		case c.Concurrency == 0:
+		case runsWorkload(c.Settings):
 			loads = append(loads, "under the workload")
 		default:
 			levels = append(levels, strconv.Itoa(c.Concurrency))

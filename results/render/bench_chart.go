@@ -30,7 +30,7 @@ func (r Bench) charts(t capacity.Table) (charts []*chart) {
 		charts = append(charts, newTimeAxis(&r.Recording).metricChart(t.Metric))
 	}
 	for _, a := range axes {
-		if a.number != nil && a.varies(t) {
+		if a.isNumeric() && a.varies(t) {
 			return append(charts, rateChart(t, a))
 		}
 	}

@@ -46,6 +46,9 @@ var axes = []axis{
 	numericAxis("semaphore", func(s results.Settings) int { return s.Semaphore }),
 }
 
+// isNumeric reports whether the setting is a count that a chart can have on its x axis.
+func (a axis) isNumeric() bool { return a.number != nil }
+
 // varies reports whether the rows of t differ in a.
 func (a axis) varies(t capacity.Table) bool {
 	return slices.ContainsFunc(t.Rows, func(r capacity.Row) bool {
@@ -58,7 +61,7 @@ func (a axis) appliesTo(t capacity.Table) bool { return a.text(t.Rows[0].Setting
 
 // needsColumn reports whether the setting gets a column in t rather than a place in the title. The numeric
 // settings, concurrency and semaphore, get a column even if they do not vary.
-func (a axis) needsColumn(t capacity.Table) bool { return a.number != nil || a.varies(t) }
+func (a axis) needsColumn(t capacity.Table) bool { return a.isNumeric() || a.varies(t) }
 
 // columnAxes returns the axes that are columns of t.
 func columnAxes(t capacity.Table) (columns []axis) {
@@ -98,7 +101,7 @@ func cellName(t capacity.Table, row capacity.Row, except ...string) string {
 
 // benchTitle names the operation of a table.
 func benchTitle(t capacity.Table) string {
-	if t.Metric == metrics.BlockWrite && t.Rows[0].Concurrency == 0 {
+	if t.Metric == metrics.BlockWrite && runsWorkload(t.Rows[0].Settings) {
 		return "block write under the workload"
 	}
 	return t.Metric.Title()
@@ -106,19 +109,19 @@ func benchTitle(t capacity.Table) string {
 
 // benchTable returns a table with one row per cell. The settings that have no column are in its title.
 func benchTable(t capacity.Table) page.Part {
-	var shared []string
+	var titleDetails []string
 	for _, a := range axes {
 		if a.appliesTo(t) && !a.needsColumn(t) {
-			shared = append(shared, a.name+" "+a.text(t.Rows[0].Settings))
+			titleDetails = append(titleDetails, a.name+" "+a.text(t.Rows[0].Settings))
 		}
 	}
 	if t.Metric == metrics.LastChecksum {
-		shared = append(shared, "cold cache")
+		titleDetails = append(titleDetails, "cold cache")
 	}
-	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(shared, ", "))}
+	p := page.Part{Title: withDetail(benchTitle(t), strings.Join(titleDetails, ", "))}
 	columns := columnAxes(t)
 	p.Columns = append(axisHeaders(columns), "#p50", "#p99", "#p99.9", "#max", "#ops/s", "#mean")
-	hasSemaphore := t.Rows[0].Semaphore > 0
+	hasSemaphore := usesSemaphore(t.Rows[0].Settings)
 	if hasSemaphore {
 		p.Columns = append(p.Columns, "#wait")
 	}

@@ -52,14 +52,15 @@ func (d *description) describeCause(run *results.Run) {
 	}
 	name := d.Cause.Name
 	d.cause = cmp.Or(causeNames[name], string(name))
+	aboutStartup := evaluate.StartupOf(run, d.Metric()).Seconds > 0
 	switch {
-	case run.Cluster != nil:
+	case checksCluster(run):
 		d.describeClusterCause(run)
 	case name == cause.Part:
 		peak, _ := d.Readings.Peak()
 		d.evidence = partsEvidence(peak.Measurement)
 		d.fix = cmp.Or(partsFix(peak.Measurement), fixes[cause.Part])
-	case evaluate.StartupOf(run, d.Metric()).Seconds > 0 && name != cause.CPU:
+	case aboutStartup && name != cause.CPU:
 		d.describeStartupCause(run)
 	default:
 		described := d.describeRandomReadCause(run)
@@ -84,10 +85,11 @@ func (d *description) describeVolumeCause(run *results.Run) {
 
 	// A rule or an incident has its own fix, which points to the volume or the kernel log. That fix does not
 	// help if the cause is above the device, or is CPU contention.
-	stalled := d.Incident != nil || d.Stalls != nil
+	stalled := d.Incident != nil || isRecurringStalls(d.Finding)
 	aboveDevice := name == cause.Throttle || name == cause.Blocked
 	stalledAboveDevice := stalled && aboveDevice
-	if d.fix == "" || stalledAboveDevice || name == cause.CPU {
+	hasOwnFix := d.fix != ""
+	if !hasOwnFix || stalledAboveDevice || name == cause.CPU {
 		d.fix = cmp.Or(d.specificFix(run), fixes[name])
 	}
 }
@@ -196,7 +198,8 @@ func (d description) slowVolumeFix(run *results.Run) string {
 // quotaFix returns the fix for readings that a CPU quota throttled, or "" if none was throttled. The fix
 // covers the whole run, not only the readings.
 func quotaFix(run *results.Run, readings measure.Readings) string {
-	if cpusToAvoidThrottling(readings.Rounds(), run.Host.CPUs) == 0 {
+	throttled := cpusToAvoidThrottling(readings.Rounds(), run.Host.CPUs) != 0
+	if !throttled {
 		return ""
 	}
 	fix := fmt.Sprintf("give this run at least %.1f CPUs", cpusToAvoidThrottling(run.Rounds, run.Host.CPUs))
@@ -230,7 +233,8 @@ func partsFix(m measure.Measurement) string {
 		if len(listed) == maxFixes {
 			break
 		}
-		worthListing := len(listed) == 0 || part.Bytes >= minShare*(*m.Value)
+		isFirst := len(listed) == 0
+		worthListing := isFirst || part.Bytes >= minShare*(*m.Value)
 		repeatsFix := slices.ContainsFunc(listed, func(fix string) bool {
 			return strings.Contains(fix, part.Fix) || strings.Contains(part.Fix, fix)
 		})

@@ -8,6 +8,7 @@ import (
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles"
+	"storebench/results"
 	"storebench/results/measure"
 )
 
@@ -81,6 +82,24 @@ const paletteSize = 8
 
 func seriesColor(i int) string { return "s" + strconv.Itoa(i%paletteSize) }
 
+// Colors of style.css for marks and shades.
+const (
+	inkColor          = "ink" // as for text
+	mutedColor        = "muted"
+	passColor         = "pass"
+	warnColor         = "warn"
+	failColor         = "fail"
+	inconclusiveColor = "inconclusive"
+	stallColor        = "stall"
+	waitColor         = "wait"
+)
+
+// statusColor returns the color of a status, which style.css names after it.
+func statusColor(s results.Status) string { return s.String() }
+
+// levelColor returns the color of a threshold's level, which style.css names after it.
+func levelColor(l profiles.Level) string { return string(l) }
+
 // The significant digits of a point in the page.
 const (
 	xDigits = 9
@@ -115,6 +134,9 @@ func roundForJSON(x float64, digits int) float64 {
 	return rounded
 }
 
+// hasData reports whether the chart has anything to plot. A page leaves out the other charts.
+func (c *chart) hasData() bool { return len(c.Series) > 0 }
+
 // canShow reports whether the y axis has a position for a value. A logarithmic axis has only positive values.
 func (c *chart) canShow(y float64) bool {
 	if !measure.IsFinite(y) {
@@ -145,7 +167,7 @@ func (c *chart) addLevel(y float64, label, color string) {
 func (c *chart) addThresholds(thresholds []profiles.Threshold, id, name string) {
 	for _, t := range thresholds {
 		if t.ID() == id {
-			c.addLevel(t.Value, name+" "+describeLevel(t), string(t.Level))
+			c.addLevel(t.Value, name+" "+describeLevel(t), levelColor(t.Level))
 		}
 	}
 }

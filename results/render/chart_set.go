@@ -14,15 +14,18 @@ type htmlChart struct {
 	Table                                  page.Part
 }
 
+// enabled reports whether the format of the page has charts. The set of any other format is nil.
+func (s *chartSet) enabled() bool { return s != nil }
+
 // add appends the charts that have data to the set, and returns their figure. A nil set, for a format without
 // charts, ignores them.
 func (s *chartSet) add(charts ...*chart) page.Figure {
-	if s == nil {
+	if !s.enabled() {
 		return page.Figure{}
 	}
 	var figures []htmlChart
 	for _, c := range charts {
-		if len(c.Series) > 0 {
+		if c.hasData() {
 			figures = append(figures, htmlChart{
 				ID:       len(s.charts),
 				Title:    c.title,
@@ -45,7 +48,7 @@ func (s *chartSet) add(charts ...*chart) page.Figure {
 // shown right below the verdict.
 func (s *chartSet) addWithLead(charts []*chart) (lead, others page.Figure) {
 	for i, c := range charts {
-		if len(c.Series) > 0 {
+		if c.hasData() {
 			c.Tall = true
 			return s.add(c), s.add(charts[i+1:]...)
 		}

@@ -81,8 +81,8 @@ func (r Check) page(figures *chartSet) page.Page {
 	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
 	servers := r.serversPart()
 	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover", "metric")
-	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.notTested())
-	if r.Run.Cluster != nil {
+	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.describeNotTested())
+	if checksCluster(r.Run) {
 		thresholds.Title = "Steady state"
 		servers = withTitle(servers, "Latency by leader (p50/max, ms)", "server")
 	}
@@ -91,7 +91,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	p.Parts = slices.Concat(
 		[]page.Part{latency, servers, charts, headroomPart(r.Verdict), thresholds, r.rulesPart()},
 		r.baselineParts(), r.optionalParts(figures),
-		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(""))
+		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(noLoadSuffix))
 	return p
 }
 
@@ -110,6 +110,9 @@ func (r Check) optionalParts(figures *chartSet) []page.Part {
 	}
 	return parts
 }
+
+// noLoadSuffix is the atLoad of a plain check, which has only one load.
+const noLoadSuffix = ""
 
 // detailParts returns the folded sections: the reasons for each problem, all thresholds, the measurements
 // that the summary lacks, and the environment. In a plan, atLoad is a suffix for the title of the
@@ -147,7 +150,7 @@ func (r Check) otherMeasurementsPart(atLoad string) page.Part {
 	inSummary := func(m metrics.Metric) bool {
 		if m.Is(metrics.Histogram) {
 			// The row of a threshold does not count for a latency, because it has only one statistic.
-			inServersTable := r.Run.Cluster != nil && slices.Contains(serverMetrics, m)
+			inServersTable := checksCluster(r.Run) && slices.Contains(serverMetrics, m)
 			return m.Is(metrics.Operation) || inServersTable
 		}
 		return slices.ContainsFunc(findings, func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil })

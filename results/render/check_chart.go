@@ -19,17 +19,16 @@ import (
 // figures returns the lead figure, which illustrates the most severe problem right below the verdict, and the
 // other charts. lead is empty if no figure can show that problem, such as a lack of durability.
 func (r Check) figures(set *chartSet) (lead, others page.Figure) {
-	if set == nil {
+	if !set.enabled() {
 		return page.Figure{}, page.Figure{}
 	}
-	charts, showsCause := r.charts()
+	charts, showsFirstProblem := r.charts()
 	problems := r.Verdict.Problems()
-	if showsCause || len(problems) == 0 {
+	if showsFirstProblem || len(problems) == 0 {
 		return set.addWithLead(charts)
 	}
 	deciding := problems[0]
-	hasValue := deciding.Threshold != nil && deciding.Value != nil
-	if hasValue || deciding.Rule == evaluate.RuleSpace {
+	if isMeasuredThreshold(deciding) || deciding.Rule == evaluate.RuleSpace {
 		lead = page.Figure{Template: "bars", Data: r.marginsPart()}
 	}
 	return lead, set.add(charts...)
@@ -56,7 +55,7 @@ func (r Check) newCharts() checkCharts {
 	for _, f := range r.Verdict.Findings {
 		if s := f.Slowdown; s != nil {
 			label := "slower from " + clockTime(r.Run, s.At)
-			axis.events = append(axis.events, mark{X: s.At, Label: label, Color: "fail"})
+			axis.events = append(axis.events, mark{X: s.At, Label: label, Color: failColor})
 		}
 	}
 	plots := checkCharts{
@@ -68,7 +67,7 @@ func (r Check) newCharts() checkCharts {
 		byMetric:    map[metrics.Metric]*chart{},
 	}
 	switch {
-	case r.Run.Cluster != nil:
+	case checksCluster(r.Run):
 		plots.latency = plots.overTime(metrics.PublishAck)
 		plots.detail = axis.serversChart(metrics.FsyncDelay)
 	case r.Run.Profile.Soak: // the steps of a soak test alternate too quickly to share a line
@@ -84,18 +83,18 @@ func (r Check) newCharts() checkCharts {
 	return plots
 }
 
-// charts returns the charts of the problems, the most important first, and then the others. showsCause
+// charts returns the charts of the problems, the most important first, and then the others. showsFirstProblem
 // reports whether the first problem has a chart.
-func (r Check) charts() (charts []*chart, showsCause bool) {
+func (r Check) charts() (charts []*chart, showsFirstProblem bool) {
 	plots := r.newCharts()
 	for i, f := range r.Verdict.Problems() {
 		c := plots.chartOf(f)
-		if c == nil || len(c.Series) == 0 || slices.Contains(charts, c) {
+		if c == nil || !c.hasData() || slices.Contains(charts, c) {
 			continue
 		}
 		r.annotate(c, f)
 		charts = append(charts, c)
-		showsCause = showsCause || i == 0
+		showsFirstProblem = showsFirstProblem || i == 0
 	}
 	if saturation := r.describeSaturation(); saturation != "" && !slices.Contains(charts, plots.iops) {
 		plots.iops.finding = saturation
@@ -107,7 +106,7 @@ func (r Check) charts() (charts []*chart, showsCause bool) {
 			charts = append(charts, c)
 		}
 	}
-	return charts, showsCause
+	return charts, showsFirstProblem
 }
 
 // overTime returns the chart that shows the latency m over time, and creates it if there is none yet.
@@ -124,7 +123,7 @@ func (plots checkCharts) chartOf(f evaluate.Finding) *chart {
 	switch {
 	case f.Slowdown != nil:
 		return plots.overTime(f.Slowdown.Metric)
-	case f.Stalls != nil, f.Incident != nil, m == metrics.IOStall && f.Value != nil:
+	case isRecurringStalls(f), f.Incident != nil, m == metrics.IOStall && f.Value != nil:
 		return plots.latency
 	case f.Value == nil:
 		return nil
@@ -159,7 +158,7 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 	r.addLevelsOf(c, f)
 	if x, ok := c.positionOf(f); ok && c.canShow(*f.Value) {
 		label := fmt.Sprintf("%s %s: %s", chartLabel(f.Metric()), f.Threshold.Stat, formatObserved(f))
-		c.Dots = append(c.Dots, mark{X: x, Y: *f.Value, Label: label, Color: c.status})
+		c.Dots = append(c.Dots, mark{X: x, Y: *f.Value, Label: label, Color: statusColor(f.Outcome.Status())})
 	}
 }
 
@@ -168,10 +167,11 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 func (r Check) addLevelsOf(c *chart, f evaluate.Finding) {
 	switch {
 	case f.Slowdown != nil:
-		c.addLevel(f.Slowdown.Before, "p50 before: "+formatValue(f.Slowdown.Before, units.Seconds), "muted")
-		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, units.Seconds), c.status)
-	case f.Stalls != nil:
-		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), "warn")
+		color := statusColor(f.Outcome.Status())
+		c.addLevel(f.Slowdown.Before, "p50 before: "+formatValue(f.Slowdown.Before, units.Seconds), mutedColor)
+		c.addLevel(f.Slowdown.After, "p50 after: "+formatValue(f.Slowdown.After, units.Seconds), color)
+	case isRecurringStalls(f):
+		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), warnColor)
 		c.addThresholds(r.Run.Thresholds, string(metrics.IOStall)+"."+profiles.StatMax, "one stall")
 	case f.Threshold != nil && f.Threshold.BaseUnit() == c.Unit:
 		name := f.Metric().Title()
@@ -189,9 +189,9 @@ func (c *chart) positionOf(f evaluate.Finding) (x float64, ok bool) {
 		return 0, false
 	}
 	if c.X == byPercentile {
-		return percentileOf(f.Threshold.Stat, f.Readings.Merged())
+		return percentileX(f.Threshold.Stat, f.Readings.Merged())
 	}
-	windows := f.Readings.Windows(c.Time.Origin, c.Time.window())
+	windows := f.Readings.Windows(c.Time.Origin, c.Time.windowSeconds())
 	if len(windows) == 0 || f.Threshold.Stat.Name != profiles.StatMax {
 		return 0, false
 	}
@@ -227,16 +227,16 @@ func (r Check) describeSaturation() string {
 		return ""
 	}
 	maxIOPS := evaluate.CapacityOf(&r.Run.Recording, metrics.WriteIOPS).Value
-	for _, round := range r.Run.Rounds.Readings(metrics.Backlog).Rounds() {
+	for _, round := range workloadRounds(r.Run) {
 		d := round.System.Device
 		if d == nil {
 			continue
 		}
 		iops := float64(d.Reads+d.Writes) / round.Elapsed
 		queued := d.Busy >= cause.DeviceSaturated && d.WriteSeconds >= cause.DeviceSlow
-		flushesAreFaster := d.FlushSeconds < d.WriteSeconds/2
+		flushesAreMuchFaster := d.FlushSeconds < d.WriteSeconds/2
 		farBelowMax := iops < smallShare*maxIOPS
-		if queued && flushesAreFaster && farBelowMax {
+		if queued && flushesAreMuchFaster && farBelowMax {
 			return fmt.Sprintf("Under the workload, the device was %.0f%% busy at %s IOPS, although it had reached %s: "+
 				"a burst credit may have run out", 100*d.Busy, formatCount(iops), formatCount(maxIOPS))
 		}
@@ -268,8 +268,8 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 // axis.
 const smallShare = 0.1
 
-// addShare draws the capacities and the demand of a share, and the demand at which it would reach each
-// threshold.
+// addShare draws a share, which is the workload's demand divided by the volume's capacity, as horizontal
+// lines: the capacities, the demand, and the demand at which the share would reach each threshold.
 func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) string) {
 	if r.Verdict.Demand == nil {
 		return
@@ -285,11 +285,11 @@ func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) st
 		c.addCapacity(u.Capacity, format)
 	}
 	share := evaluate.TotalShare(uses)
-	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, units.Ratio)), "ink")
+	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, units.Ratio)), inkColor)
 	for _, t := range r.Run.Thresholds {
 		if t.Metric == metric {
 			demandAtThreshold := demand * t.Value / share
-			c.addLevel(demandAtThreshold, describeLevel(t), string(t.Level))
+			c.addLevel(demandAtThreshold, describeLevel(t), levelColor(t.Level))
 		}
 	}
 	for _, s := range c.Series { // a burst may be far above the capacity

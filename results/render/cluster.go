@@ -15,6 +15,9 @@ import (
 	"storebench/results/evaluate"
 )
 
+// checksCluster reports whether run checked a running cluster as a client, rather than a volume.
+func checksCluster(run *results.Run) bool { return run.Cluster != nil }
+
 // clusterHeader returns the lines that the report on a running cluster begins with.
 func clusterHeader(run *results.Run) (lines page.Lines) {
 	c := run.Cluster
@@ -30,15 +33,17 @@ func clusterHeader(run *results.Run) (lines page.Lines) {
 func clusterNotTested(run *results.Run) []string {
 	items := []string{"failover", "reads of old messages", "burst credits"}
 	server := run.Workload.Server
-	if !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds() {
+	endedBeforeSync := !server.SyncAlways() && run.Cluster.Seconds < server.SyncInterval.Period().Seconds()
+	if endedBeforeSync {
 		items = append(items, "a periodic sync")
 	}
 	if run.Workload.Stored() > 0 {
 		items = append(items, "space for the full streams")
 	}
-	if lifetime := run.Cluster.BlockSeconds; lifetime > 0 {
+	deletedBeforeWriteback := run.Cluster.BlockSeconds > 0
+	if deletedBeforeWriteback {
 		const format = "disk throughput (blocks were deleted after %.0f s, before writeback: raise --max-footprint)"
-		items = slices.Insert(items, 0, fmt.Sprintf(format, lifetime))
+		items = slices.Insert(items, 0, fmt.Sprintf(format, run.Cluster.BlockSeconds))
 	}
 	items = append(items, "durability and filestore latencies (use storebench check DIR)")
 	return append(items, run.Workload.NotCovered()...)
@@ -61,7 +66,7 @@ var serverMetrics = []metrics.Metric{metrics.RoundTrip, metrics.ReplicatedWrite,
 // serversPart returns the latencies with each server as the leader. It is empty for a volume. Its rows have
 // no mark, because most of its columns have no threshold.
 func (r Check) serversPart() page.Part {
-	if r.Run.Cluster == nil {
+	if !checksCluster(r.Run) {
 		return page.Part{}
 	}
 	p := page.Part{

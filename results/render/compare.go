@@ -61,7 +61,8 @@ var metricColumns = []struct {
 	{metrics.PublishAck, "ack"},
 }
 
-// writeText writes the scope and the conclusion last, next to the prompt.
+// writeText writes the page as text, but moves its first lines to the end, next to the prompt: what was
+// compared, and then the conclusion.
 func (c Comparison) writeText(w io.Writer, o Options) error {
 	p := c.page()
 	scope := c.scopeLines()
@@ -101,7 +102,9 @@ func (c Comparison) page() page.Page {
 			problems = append(problems, candidate.Name+": "+problem)
 		}
 	}
-	p.Parts = []page.Part{c.candidateTable(), page.BulletList("Problems", problems...), c.changeTable(), c.warnings()}
+	p.Parts = []page.Part{
+		c.candidateTable(), page.BulletList("Problems", problems...), c.changeTable(), c.warningsPart(),
+	}
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
@@ -121,16 +124,16 @@ func formatMedians(change results.Change) (before, now string) {
 	return format(change.Base), format(change.New)
 }
 
-// warnings lists the caveats of a comparison.
-func (c Comparison) warnings() page.Part {
+// warningsPart lists the caveats of a comparison.
+func (c Comparison) warningsPart() page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
 		if candidate.CPUContention >= measure.CPUContentionLow {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
-		if steps := candidate.Unmatched; len(steps) > 0 {
+		if len(candidate.Unmatched) > 0 {
 			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s",
-				c.Reference, candidate.Name, page.JoinNames(steps)))
+				c.Reference, candidate.Name, page.JoinNames(candidate.Unmatched)))
 		}
 	}
 	for _, d := range c.Differences {
@@ -155,7 +158,7 @@ func (c Comparison) candidateTable() page.Part {
 	for _, candidate := range c.Candidates {
 		durability := missing
 		var status string
-		if candidate.Verdict != nil {
+		if candidate.HasResult() {
 			durability = candidate.Durability.Label()
 			status = candidate.Verdict.String()
 		}
@@ -200,7 +203,7 @@ func (c Comparison) addLatencyColumns(p *page.Part) {
 }
 
 func formatVerdict(c *compare.Candidate) string {
-	if c.Verdict == nil {
+	if !c.HasResult() {
 		return "NO RESULT"
 	}
 	return statusLabel(*c.Verdict)
@@ -240,11 +243,11 @@ func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
 func candidateProblem(c *compare.Candidate) string {
 	var reasons []string
 	switch {
-	case c.Verdict != nil && *c.Verdict == results.Incomplete:
+	case c.HasResult() && *c.Verdict == results.Incomplete:
 		reasons = append(reasons, "a run skipped steps or was interrupted")
 	case c.Problem != nil:
 		reasons = append(reasons, describeCandidateFinding(c, *c.Problem))
-	case c.Verdict != nil && !c.Sustains():
+	case c.HasResult() && !c.Sustains():
 		reasons = append(reasons, "no threshold was evaluated")
 	}
 	for _, run := range c.Runs {
@@ -316,7 +319,8 @@ func formatNoise(change results.Change) string {
 	// Detectable is a change for the worse: an increase of a time, or a decrease of a rate. The range extends
 	// by the same factor in both directions.
 	highRatio := 1 + *change.Detectable
-	if change.Unit != units.Seconds {
+	isRate := change.Unit != units.Seconds
+	if isRate {
 		highRatio = 1 / (1 - *change.Detectable)
 	}
 	lowRatio := 1 / highRatio
@@ -325,7 +329,8 @@ func formatNoise(change results.Change) string {
 
 // changeName names the metric of a change, and its candidate if several were compared with the reference.
 func (c Comparison) changeName(change results.Change) string {
-	if len(c.Candidates) > 2 {
+	besidesReference := len(c.Candidates) - 1
+	if besidesReference > 1 {
 		return change.Candidate + ": " + change.Name
 	}
 	return change.Name
@@ -349,7 +354,7 @@ func (c Comparison) runTable() page.Part {
 
 // conclusion summarizes a comparison, with what its regression gate could have missed.
 func (c Comparison) conclusion() string {
-	if c.Reference != "" {
+	if c.HasReference() {
 		return c.changeConclusion() + "." + withPrefix(" ", c.describeBlindness()) + withPrefix(" ", c.noiseAdvice())
 	}
 	return c.rankingConclusion() + "."
@@ -370,14 +375,15 @@ func (c Comparison) rankingConclusion() string {
 	}
 	details := winnerDetails(best)
 	anyMayQualify := slices.ContainsFunc(c.Candidates, func(c *compare.Candidate) bool { return !c.Fails() })
+	hasRecommendation := c.Recommended != ""
 	switch {
 	case !anyMayQualify:
 		return "No candidate sustains the workload"
 	case c.MixedWorkloads:
 		return "No recommendation, because the candidates ran different workloads"
-	case c.Recommended == "" && qualified > 0:
+	case !hasRecommendation && qualified > 0:
 		return "No recommendation: the candidates that are fast enough are not known to be durable"
-	case c.Recommended == "":
+	case !hasRecommendation:
 		return "No candidate is known to sustain the workload"
 	case len(c.Candidates) == 1:
 		return best.Name + " sustains the workload" + details
@@ -399,7 +405,8 @@ func winnerDetails(best *compare.Candidate) string {
 	if best.Problem != nil {
 		details = ", with warnings"
 	}
-	if best.Durability.Risk() > 0 {
+	hasDurabilityRisk := best.Durability.Risk() > 0
+	if hasDurabilityRisk {
 		details += ", but its durability is " + best.Durability.Label()
 	}
 	if best.Headroom != nil {
@@ -417,7 +424,7 @@ func (c Comparison) changeConclusion() string {
 		}
 		return strings.Join(items, ", ")
 	}
-	if c.Threshold == nil { // no regression gate
+	if !c.HasGate() {
 		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(change results.Change) bool {
 			return change.Outcome == results.WithinNoise || change.Outcome == results.CPUBound
 		})
@@ -426,22 +433,23 @@ func (c Comparison) changeConclusion() string {
 		}
 		return "Differences from " + c.Reference + ": " + list(changed)
 	}
-	over := fmt.Sprintf("of more than %s from %s", formatAllowed(*c.Threshold), c.Reference)
+	beyondAllowed := fmt.Sprintf("of more than %s from %s", formatAllowed(*c.Threshold), c.Reference)
 	regressions := changesWith(c.Changes, results.Fail)
 	undecided := changesWith(c.Changes, results.Inconclusive)
 	switch {
 	case len(regressions) > 0 && len(c.Failed()) > 0:
-		return "Regression " + over + ": " + list(regressions) + ". Failure in " + c.describeFailures()
+		return "Regression " + beyondAllowed + ": " + list(regressions) + ". Failure in " + c.describeFailures()
 	case len(regressions) > 0:
-		return "Regression " + over + ": " + list(regressions)
+		return "Regression " + beyondAllowed + ": " + list(regressions)
 	case *c.Status == results.Fail:
 		return "Failure in " + c.describeFailures()
 	case len(undecided) > 0:
-		return "Possible regression " + over + ": " + list(undecided) + ". Noise or CPU contention can explain it"
+		return "Possible regression " + beyondAllowed + ": " + list(undecided) +
+			". Noise or CPU contention can explain it"
 	case *c.Status != results.Pass:
-		return "No regression " + over + " was measured, but a run is incomplete"
+		return "No regression " + beyondAllowed + " was measured, but a run is incomplete"
 	case len(c.Blind()) > 0:
-		return "No regression " + over + " was detected"
+		return "No regression " + beyondAllowed + " was detected"
 	}
-	return "No regression " + over
+	return "No regression " + beyondAllowed
 }

@@ -85,7 +85,7 @@ func (c composition) part(figures *chartSet) page.Part {
 		totals = append(totals, units.Comma(wholeMiB(*column.Value)))
 		switch {
 		case column.Series == nil: // no samples over time
-		case figures == nil:
+		case !figures.enabled():
 			p.Lines.Add(column.Subject, sparkline(column))
 		default:
 			charts = append(charts, stackChart(column))
@@ -133,12 +133,13 @@ func sparkline(round measure.Reading) string {
 	return string(line) + " over " + formatSeconds(seconds)
 }
 
-// stackChart stacks the largest factors from the bottom up, and the remainder on top.
+// stackChart plots a server's memory during a round as stacked areas: the largest factors from the bottom up,
+// and the remainder on top.
 func stackChart(round measure.Reading) *chart {
 	const maxFactors = 5
 	c := &chart{
 		X: bySeconds, XLabel: "time since the start of the round", Unit: units.Bytes, Stacked: true,
-		Events: []mark{{Label: "start", Color: "ink"}, {X: round.Elapsed, Label: "end", Color: "ink"}},
+		Events: []mark{{Label: "start", Color: inkColor}, {X: round.Elapsed, Label: "end", Color: inkColor}},
 		title:  withDetail("Memory", round.Subject) + " over time, by factor",
 	}
 	addArea := func(label string, values []float64) {

@@ -17,7 +17,7 @@ import (
 // header returns the volume, the workload and the server settings that a report begins with.
 func (r Check) header() (lines page.Lines) {
 	run := r.Run
-	if run.Cluster != nil {
+	if checksCluster(run) {
 		return clusterHeader(run)
 	}
 	settings := run.Workload.Server
@@ -36,10 +36,10 @@ func (r Check) header() (lines page.Lines) {
 
 // environment describes what the header leaves out of the volume, the host and the run.
 func environment(run *results.Run) (lines page.Lines) {
-	if run.Cluster == nil {
+	if !checksCluster(run) {
 		v := run.Volume
 		lines.Add("volume", withDetail(v.Path, strings.Join(v.MountOptions, ",")))
-		lines.Add("durability", v.Durability.State.Label()+withPrefix(": ", withSource(v.Durability)))
+		lines.Add("durability", v.Durability.State.Label()+withPrefix(": ", durabilityReason(v.Durability)))
 		lines.Add("writeback", describeWriteback(run.Host.Writeback))
 		lines.Add("cluster", describeTestCluster(run))
 	}
@@ -66,7 +66,8 @@ func describeTestCluster(run *results.Run) string {
 		return ""
 	}
 	text := "nats-server " + c.Server + " (--nats-server)"
-	if c.Server == "" {
+	embedded := c.Server == ""
+	if embedded {
 		text = "nats-server " + run.Tool.NATSServer + " (embedded)"
 	}
 	switch {
@@ -94,8 +95,8 @@ func describeVolume(v system.Volume) string {
 	return page.JoinNonEmpty(facts...)
 }
 
-// withSource returns the reason for a durability, and where that is documented.
-func withSource(d system.Durability) string {
+// durabilityReason returns the reason for a durability, and where that is documented.
+func durabilityReason(d system.Durability) string {
 	if d.Source == "" {
 		return d.Reason
 	}
@@ -125,7 +126,7 @@ func volumeLine(v system.Volume, durability system.DurabilityState) string {
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
 func serverVersion(run *results.Run) string {
-	if run.Cluster != nil {
+	if checksCluster(run) {
 		return run.Cluster.Version
 	}
 	return cmp.Or(run.Workload.Server.Version, run.Tool.NATSServer)

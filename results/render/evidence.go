@@ -33,7 +33,8 @@ func (d description) volumeEvidence(v system.Volume) []string {
 	if stats.HasPressure {
 		ioWait = []string{fmt.Sprintf("tasks waited for I/O %.0f%% of the time (PSI)", 100*stats.IO)}
 	}
-	device := deviceEvidence(stats, d.AboutCapacity())
+	withRates := d.AboutCapacity()
+	device := deviceEvidence(stats, withRates)
 
 	var evidence []string
 	switch d.Cause.Name {

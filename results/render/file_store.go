@@ -15,7 +15,8 @@ func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impa
 	// In nats.conf, GB is 2^30 bytes.
 	fix = fmt.Sprintf("raise max_file_store to at least %.0fGB, or lower the streams' limits",
 		math.Ceil(float64(use.Required())/(1<<30)))
-	if w.Server.MaxFileStore == 0 {
+	limitIsDefault := w.Server.MaxFileStore == 0
+	if limitIsDefault {
 		free := units.Size(float64(use.Required()) / workload.StoreShare)
 		fix = "lower max_bytes, or use a volume with " + free.Human() + " free: by default, max_file_store is 75% of that"
 	}
@@ -41,7 +42,8 @@ func describeFileStoreLimit(w workload.Workload, limit units.Size) (reason, impa
 // rather than a finding, because the default workload has no limits even if the user's real streams do.
 func unlimitedGrowthNote(w workload.Workload) string {
 	seconds := w.FileStoreUse().FillSeconds
-	if seconds == 0 || w.OutgrowsFileStore() {
+	neverFills := seconds == 0
+	if neverFills || w.OutgrowsFileStore() {
 		return ""
 	}
 	return fmt.Sprintf("without limits, the streams reach the max_file_store of %s after about %s, "+

@@ -46,7 +46,7 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	if d.fix == "" && f.Threshold != nil {
 		d.fix = undecidedFix(run, f)
 	}
-	aboutStalls := f.Stalls != nil || f.Metric() == metrics.IOStall
+	aboutStalls := isRecurringStalls(f) || f.Metric() == metrics.IOStall
 	if aboutStalls && isFault(f) {
 		d.fix += withPrefix("; I/O stalled at ", stallTimes(run))
 	}
@@ -60,19 +60,20 @@ func describe(run *results.Run, f evaluate.Finding) description {
 // fast acks in the test cluster, which ran for only a part of the check. It returns "" if there is no
 // contradiction.
 func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
-	blocksStreams := f.Stalls != nil || f.Metric() == metrics.IOStall || f.Metric() == metrics.WriteFullStateSync
+	blocksStreams := isRecurringStalls(f) || f.Metric() == metrics.IOStall || f.Metric() == metrics.WriteFullStateSync
 	delaysAcks := blocksStreams || f.AboutClients() || f.AboutCapacity()
 	predictsSlowAcks := isFault(f) && delaysAcks && !isCustomThreshold(f)
-	if !predictsSlowAcks || run.Cluster != nil {
+	if !predictsSlowAcks || checksCluster(run) {
 		return ""
 	}
 	slowAckSeconds := 1.0
-	if f.Stalls != nil {
+	if isRecurringStalls(f) {
 		slowAckSeconds = f.Stalls.Length / 2
 	}
 	readings := run.Rounds.Readings(metrics.PublishAck)
 	acks := readings.Merged()
-	if acks.Count() == 0 || acks.Lost() > 0 || acks.Max() >= slowAckSeconds {
+	lacksAcks := acks.Count() == 0 || acks.Lost() > 0
+	if lacksAcks || acks.Max() >= slowAckSeconds {
 		return ""
 	}
 	// The stream groups ran at the same time, so the duration is that of any one of them.
@@ -82,7 +83,7 @@ func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 
 // titleWithValue returns the title, with the value and the threshold if the finding has them.
 func (d description) titleWithValue() string {
-	if d.Threshold == nil || d.Value == nil {
+	if !isMeasuredThreshold(d.Finding) {
 		return d.title
 	}
 	return fmt.Sprintf("%s: %s (threshold %s)", d.title, describeObserved(d.Finding), formatThreshold(*d.Threshold))
@@ -111,7 +112,7 @@ func (d description) summary() string {
 	case d.Incident != nil && why != "":
 		when := d.reasons[0]
 		what += " " + when
-	case d.Slowdown != nil, d.Stalls != nil:
+	case d.Slowdown != nil, isRecurringStalls(d.Finding):
 		what += ": " + d.reasons[0]
 		if d.Cause.Name == cause.Unknown {
 			return what
@@ -130,7 +131,7 @@ func (d description) lines() (lines page.Lines) {
 	if d.Threshold != nil {
 		lines.Add("Threshold", d.Threshold.String())
 	}
-	if d.Threshold != nil && d.Value != nil {
+	if isMeasuredThreshold(d.Finding) {
 		lines.Add("Result", fmt.Sprintf("%s, measured for %.3g s", formatObserved(d.Finding), d.Readings.Elapsed()))
 	}
 	lines.Add("Reason", strings.Join(d.reasons, "; "))
@@ -148,7 +149,7 @@ func (d description) lines() (lines page.Lines) {
 // observed value begins with its reasons instead.
 func (d description) oneLine() string {
 	text := strings.Join(d.reasons, "; ")
-	if d.Threshold != nil && d.Value != nil {
+	if isMeasuredThreshold(d.Finding) {
 		text = "observed " + describeObserved(d.Finding)
 	}
 	if d.Threshold != nil {
@@ -177,10 +178,16 @@ func isFault(f evaluate.Finding) bool {
 	return f.Outcome == evaluate.Failed || f.Outcome == evaluate.Warned
 }
 
+// isMeasuredThreshold reports whether f is about a threshold, and has an observed value.
+func isMeasuredThreshold(f evaluate.Finding) bool { return f.Threshold != nil && f.Value != nil }
+
+// isRecurringStalls reports whether f is the finding that I/O stalls recur. f.Stalls is then set.
+func isRecurringStalls(f evaluate.Finding) bool { return f.Stalls != nil }
+
 // isCustomThreshold reports whether f is about a threshold that the user added.
 func isCustomThreshold(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }
 
-// findingKey groups related findings.
+// findingKey groups related findings. subject is the stream group or the server that they are about, if any.
 type findingKey struct{ name, subject string }
 
 // rowKey groups the findings that share a table row: all thresholds on one metric and subject, such as

@@ -37,7 +37,7 @@ func (r Check) baselineParts() []page.Part {
 	c := r.baselineComparison()
 	changes := c.changeTable()
 	changes.Title = "Baseline of " + r.Run.Baseline.Started.Format(time.DateOnly)
-	return []page.Part{changes, c.warnings()}
+	return []page.Part{changes, c.warningsPart()}
 }
 
 // describeBaseline states which metrics were compared with the baseline, and which regressions the comparison
@@ -121,7 +121,8 @@ func blindReason(change results.Change) string {
 	}
 	// A regression lowers a rate, but raises a time.
 	hiddenRatio := 1 - *change.Detectable
-	if change.Unit == units.Seconds {
+	isTime := change.Unit == units.Seconds
+	if isTime {
 		hiddenRatio = 1 + *change.Detectable
 	}
 	return "noise hides up to " + formatChange(&hiddenRatio)
@@ -137,7 +138,7 @@ func (c Comparison) scopeLines() (lines page.Lines) {
 			undecided = append(undecided, candidate.Name+": "+ids)
 		}
 	}
-	if c.Reference != "" {
+	if c.HasReference() {
 		reference := names[0]
 		others := page.JoinNames(names[1:])
 		lines.Add("Compared", fmt.Sprintf("%s of %s with %s.", c.comparedMetrics(), others, reference))
@@ -167,7 +168,7 @@ func baselineReason(b *results.Baseline) (reason, fix string) {
 	return "one of the two runs skipped or did not finish a step", sameSteps
 }
 
-// changesWith returns the changes to which the regression gate gave a status.
+// changesWith returns the changes that have the given status in the regression gate.
 func changesWith(changes []results.Change, status results.Status) []results.Change {
 	return slices.DeleteFunc(slices.Clone(changes), func(change results.Change) bool {
 		return change.Status == nil || *change.Status != status

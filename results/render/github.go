@@ -46,7 +46,7 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 	status := r.Verdict.Status
 	title := "storebench " + statusLabel(status)
 	var annotations []annotation
-	for _, f := range slices.DeleteFunc(r.Verdict.Problems(), r.leftOut) {
+	for _, f := range slices.DeleteFunc(r.Verdict.Problems(), r.wasSkipped) {
 		level := ghError
 		if f.Outcome.Status() == results.Warn && !o.WarningsFail {
 			level = ghWarning
@@ -76,7 +76,7 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 func (c Comparison) writeAnnotations(w io.Writer) error {
 	const title = "storebench compare"
 	annotations := []annotation{{ghNotice, title, c.conclusion()}}
-	if c.Threshold != nil && *c.Status != results.Pass {
+	if c.HasGate() && *c.Status != results.Pass {
 		annotations[0].level = ghError
 	}
 	for _, change := range changesWith(c.Changes, results.Fail) {

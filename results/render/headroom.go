@@ -66,7 +66,7 @@ func describeResourceUse(h evaluate.Headroom) string {
 		return fmt.Sprintf("%s is %s, and %s start at %s", resourceNames[h.Resource], measured, misses, required)
 	case h.Resource == evaluate.FreeSpace:
 		return fmt.Sprintf("the workload needs %s, and the volume has %s free", required, measured)
-	case h.Unit == units.Ratio:
+	case isShareHeadroom(h):
 		return fmt.Sprintf("the workload uses %s of the volume's %s, and %s start at %s",
 			measured, resourceNames[h.Resource], misses, required)
 	}
@@ -82,7 +82,7 @@ func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	}
 	text := fmt.Sprintf("%s IOPS, %s written, %s read", formatCount(d.WriteIOPS+d.ReadIOPS),
 		formatValue(d.WriteThroughput, units.BytesPerSecond), formatValue(d.ReadThroughput, units.BytesPerSecond))
-	if w.WaitsForFsync() || w.SerialFsyncs() > 0 {
+	if dependsOnFsyncs(w) {
 		text += ", " + formatCount(d.Fsyncs) + " fsync/s"
 	}
 	if d.Fraction < 1 {
@@ -91,6 +91,9 @@ func describeDemand(d *evaluate.Demand, w workload.Workload) string {
 	}
 	return text
 }
+
+// dependsOnFsyncs reports whether the messages, erases or atomic batches of w wait for fsyncs.
+func dependsOnFsyncs(w workload.Workload) bool { return w.WaitsForFsync() || w.SerialFsyncs() > 0 }
 
 // machineLimitNames has the display name of each resource of the test machine that can limit how much of a
 // workload runs.
@@ -108,6 +111,9 @@ var machineLimitFixes = map[measure.Resource]string{
 	measure.ResourceSpace:     "use a volume with more free space",
 	measure.ResourceSetupTime: "check fewer consumers",
 }
+
+// isShareHeadroom reports whether the resource of h is a share: the workload's demand divided by a capacity.
+func isShareHeadroom(h evaluate.Headroom) bool { return h.Unit == units.Ratio }
 
 // formatHeadroomRatio formats the headroom as a factor, which is an upper bound if operations timed out.
 func formatHeadroomRatio(h evaluate.Headroom) string {
@@ -132,7 +138,7 @@ func formatMeasured(h evaluate.Headroom) string {
 		value = formatRate(h.Measured)
 	}
 	switch {
-	case h.AtLeast && h.Unit == units.Ratio:
+	case h.AtLeast && isShareHeadroom(h): // the capacity is a lower bound, so its share is an upper bound
 		return "at most " + value
 	case h.AtLeast:
 		return "at least " + value
@@ -148,12 +154,13 @@ func headroomPart(v evaluate.Verdict) page.Part {
 	}
 	for _, h := range v.Resources {
 		required := formatRequired(h)
-		lowerIsBetter := h.IsTime() || h.Unit == units.Ratio
+		lowerIsBetter := h.IsTime() || isShareHeadroom(h)
 		if lowerIsBetter {
 			required = "< " + required
 		}
 		limit := missing
-		if h.Limit > 0 {
+		canFail := h.Limit > 0 // some resources can only warn
+		if canFail {
 			limit = formatFactor(h.Limit)
 		}
 		name := withDetail(resourceNames[h.Resource], h.Subject)

@@ -25,8 +25,8 @@ func (r Check) writeJUnit(w io.Writer, o Options) error {
 	findings := slices.DeleteFunc(slices.Clone(r.Verdict.Findings), func(f evaluate.Finding) bool {
 		return f.Rule == evaluate.RuleBaseline
 	})
-	for _, ofStep := range results.GroupBy(findings, r.stepOf) {
-		suite := r.newJUnitSuite(r.stepOf(ofStep[0]))
+	for _, ofStep := range results.GroupBy(findings, r.stepNameOf) {
+		suite := r.newJUnitSuite(r.stepNameOf(ofStep[0]))
 		var seconds float64
 		for _, f := range ofStep {
 			suite.AddTestcase(r.junitCase(class, f, o))
@@ -69,8 +69,8 @@ func addSuite(suites *junit.Testsuites, suite junit.Testsuite) {
 	suites.AddSuite(suite)
 }
 
-// stepOf returns the name of the step that a finding is about, or "overall".
-func (r Check) stepOf(f evaluate.Finding) string {
+// stepNameOf returns the name of the step that a finding is about, or "overall".
+func (r Check) stepNameOf(f evaluate.Finding) string {
 	return cmp.Or(r.Run.StepOf(f.Metric()).Name, "overall")
 }
 
@@ -106,7 +106,9 @@ func (r Check) newJUnitSuite(name string) junit.Testsuite {
 func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Testcase {
 	d := describe(r.Run, f)
 	c := junit.Testcase{
-		Name: sanitize(d.title), Classname: sanitize(class + "." + r.stepOf(f)), Time: junitTime(f.Readings.Elapsed()),
+		Name:      sanitize(d.title),
+		Classname: sanitize(class + "." + r.stepNameOf(f)),
+		Time:      junitTime(f.Readings.Elapsed()),
 	}
 	if f.Threshold != nil && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
 		c.Name += " (warn level)"
@@ -118,7 +120,7 @@ func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Test
 	status := f.Outcome.Status()
 	result := &junit.Result{Message: sanitize(d.oneLine()), Type: status.String(), Data: sanitize(details)}
 	switch {
-	case r.leftOut(f):
+	case r.wasSkipped(f):
 		c.Skipped = &junit.Result{Message: "step skipped"}
 	case f.Outcome == evaluate.Failed, f.Outcome == evaluate.Warned && o.WarningsFail:
 		c.Failure = result
@@ -146,7 +148,7 @@ func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 		}
 		addSuite(&suites, suite)
 	}
-	if c.Reference != "" {
+	if c.HasReference() {
 		summary := "Compared " + c.comparedMetrics() + ". " + c.conclusion()
 		add("regressions", c.junitGateCases("storebench", summary, o)...)
 		return writeSuites(w, suites)
@@ -191,10 +193,12 @@ func (c Comparison) junitGateCases(class, summary string, o Options) []junit.Tes
 		}
 		return testcase
 	}
-	if c.Threshold == nil {
-		return []junit.Testcase{newCase("no regression", results.Pass, summary+" No gate was set.", true)}
+	if !c.HasGate() {
+		const blind = true // without a gate, any regression passes
+		return []junit.Testcase{newCase("no regression", results.Pass, summary+" No gate was set.", blind)}
 	}
-	cases := []junit.Testcase{newCase("no regression", *c.Status, summary, len(c.Blind()) > 0)}
+	anyBlind := len(c.Blind()) > 0
+	cases := []junit.Testcase{newCase("no regression", *c.Status, summary, anyBlind)}
 	for _, change := range c.Changes {
 		name := c.changeName(change)
 		message := fmt.Sprintf("%s, allowed %s, noise %s",

@@ -52,7 +52,6 @@ func (r Check) operations() (operations []operation) {
 func (r Check) operationTitle(m metrics.Metric, subject string) string {
 	step := r.Run.StepOf(m)
 	underWorkload := step.Measures(metrics.Backlog) || step.Measures(metrics.WriteFullStateSync)
-	inTestCluster := step.Load != nil
 	switch {
 	case underWorkload:
 		return withDetail(m.Title(), subject) + "*"
@@ -60,13 +59,16 @@ func (r Check) operationTitle(m metrics.Metric, subject string) string {
 		return withDetail(m.Title(), "encrypted")
 	case subject != "":
 		return withDetail(m.Title(), subject)
-	case inTestCluster && r.ranReducedLoad(step):
+	case runsTestCluster(step) && r.ranReducedLoad(step):
 		return withDetail(m.Title(), "reduced load")
-	case inTestCluster && len(step.Load.Streams) == 1:
+	case runsTestCluster(step) && len(step.Load.Streams) == 1:
 		return withDetail(m.Title(), fmt.Sprint("R", step.Load.Streams[0].Replicas))
 	}
 	return m.Title()
 }
+
+// runsTestCluster reports whether a step puts a load on a test cluster. step.Load is then set.
+func runsTestCluster(step results.Step) bool { return step.Load != nil }
 
 // ranReducedLoad reports whether the test cluster of a step ran less than the workload.
 func (r Check) ranReducedLoad(step results.Step) bool {
@@ -114,14 +116,15 @@ func latencyThresholdCell(t profiles.Threshold) string {
 // latencyFootnotes returns the sentences below the latency table.
 func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
 	ran := func(step results.Step) bool { return len(r.Run.Rounds.OfStep(step.Name)) > 0 }
-	if step := r.Run.StepOf(metrics.Backlog); ran(step) {
+	if step := workloadStep(r.Run); ran(step) {
 		load := "the workload"
-		if step.Fraction > 0 && step.Fraction < 1 {
+		reduced := step.Fraction > 0 && step.Fraction < 1
+		if reduced {
 			load = fmt.Sprintf("%.2g%% of the workload", 100*step.Fraction)
 		}
 		footnotes = append(footnotes, "* Under "+load+".")
 	}
-	if step := r.Run.StepOf(metrics.PublishAck); step.Load != nil && ran(step) {
+	if step := r.Run.StepOf(metrics.PublishAck); runsTestCluster(step) && ran(step) {
 		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
 			formatRate(step.Load.Rate()), units.Plural(step.Load.ConsumerCount(), "consumer")))
 	}
@@ -131,7 +134,7 @@ func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
 	hasAckObjective := slices.ContainsFunc(r.Run.Thresholds, func(t profiles.Threshold) bool {
 		return t.Metric == metrics.PublishAck && t.Stat.Name != profiles.StatMax
 	})
-	if r.Run.Cluster != nil && !hasAckObjective {
+	if checksCluster(r.Run) && !hasAckObjective {
 		footnotes = append(footnotes, "To test a latency objective, add it: --threshold 'publish_ack.p99<50ms'.")
 	}
 	if n := r.Run.Concurrency; n > 1 {

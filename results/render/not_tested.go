@@ -12,10 +12,11 @@ import (
 	"storebench/results/system"
 )
 
-// notTested lists the risks that the run did not cover, such as power loss. The list ends with a period.
-func (r Check) notTested() string {
+// describeNotTested lists the risks that the run did not cover, such as power loss. The list ends with a
+// period.
+func (r Check) describeNotTested() string {
 	var items []string
-	if r.Run.Cluster != nil {
+	if checksCluster(r.Run) {
 		items = slices.Concat(clusterNotTested(r.Run), quietGroupsNotTested(r.Run))
 	} else {
 		items = r.volumeNotTested()
@@ -26,13 +27,14 @@ func (r Check) notTested() string {
 // volumeNotTested lists what the check of a volume did not cover.
 func (r Check) volumeNotTested() []string {
 	run := r.Run
+	hasBlockDevice := run.Volume.Device.Name != ""
 	items := quietGroupsNotTested(run)
 	if !r.ranWorkload() {
 		items = append(items, "the workload")
 	}
 	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
 		item := "no-op fsync"
-		if run.Volume.Device.Name == "" {
+		if !hasBlockDevice {
 			item += " (no device or FUSE daemon is visible)"
 		}
 		items = append(items, item)
@@ -64,7 +66,7 @@ func (r Check) volumeNotTested() []string {
 // startupNotTested lists the start-up times that a run lacks.
 func startupNotTested(run *results.Run) []string {
 	const afterCrash = "start-up after a crash and full scans"
-	unknown := unknownSizes(run.Workload)
+	unknown := groupsOfUnknownSize(run.Workload)
 	switch {
 	case !hasStep(run, metrics.Startup):
 		return []string{"start-up"}
@@ -76,8 +78,8 @@ func startupNotTested(run *results.Run) []string {
 	return nil
 }
 
-// unknownSizes returns the names of the groups of w whose size is unknown.
-func unknownSizes(w workload.Workload) (names []string) {
+// groupsOfUnknownSize returns the names of the groups of w whose size is unknown.
+func groupsOfUnknownSize(w workload.Workload) (names []string) {
 	for _, g := range w.Streams {
 		if _, known := g.FullSize(); !known {
 			names = append(names, g.Name)
@@ -85,6 +87,9 @@ func unknownSizes(w workload.Workload) (names []string) {
 	}
 	return names
 }
+
+// allSizesKnown reports whether the full size of every stream group of w is known.
+func allSizesKnown(w workload.Workload) bool { return groupsOfUnknownSize(w) == nil }
 
 // hasColdReaders reports whether any consumer of w reads cold blocks.
 func hasColdReaders(w workload.Workload) bool {
@@ -115,7 +120,7 @@ func quietGroupsNotTested(run *results.Run) (items []string) {
 
 // volumeCaveats explains what the check of a volume cannot show, whatever its verdict.
 func volumeCaveats(run *results.Run) []string {
-	if run.Cluster != nil {
+	if checksCluster(run) {
 		return nil // clusterNotTested has all caveats of a running cluster
 	}
 	longer := "--profile soak"
@@ -131,7 +136,8 @@ func volumeCaveats(run *results.Run) []string {
 		items = append(items,
 			"performance after a cache larger than "+written.Human()+" fills: the run wrote only that much")
 	}
-	if run.Volume.Device.Name == "" {
+	hasBlockDevice := run.Volume.Device.Name != ""
+	if !hasBlockDevice {
 		items = append(items, "causes below the file system: this volume has no block device in /proc/diskstats")
 	}
 	if run.TestCluster != nil {
@@ -143,10 +149,10 @@ func volumeCaveats(run *results.Run) []string {
 
 // bytesWritten returns the bytes that the device wrote during the rounds of a run.
 func bytesWritten(run *results.Run) (written units.Size) {
-	// The canary runs alongside the other steps, so its rounds would count the same bytes again.
-	canary := run.StepOf(metrics.IOStall).Name
+	// The stall probe runs alongside the other steps, so its rounds would count the same bytes again.
+	stallProbe := run.StepOf(metrics.IOStall).Name
 	for _, r := range run.Rounds {
-		if d := r.System.Device; d != nil && r.Step != canary {
+		if d := r.System.Device; d != nil && r.Step != stallProbe {
 			written += units.Size(d.WrittenBytes)
 		}
 	}

@@ -16,7 +16,8 @@ import (
 // mainNotes returns the caveats that the summary of a run shows.
 func (r Check) mainNotes() (notes []string) {
 	run := r.Run
-	if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil { // otherwise the runner has warned
+	// The runner has already warned of a thin pool whose free space is unknown.
+	if pool := run.Volume.ThinPool; pool != nil && pool.FreeBytes != nil {
 		notes = append(notes, "thin volume: without the discard mount option, "+
 			"blocks written by this run stay allocated in the pool until fstrim")
 	}
@@ -26,7 +27,7 @@ func (r Check) mainNotes() (notes []string) {
 	if run.StoppedEarly {
 		notes = append(notes, "stopped early because failure was certain; use --fail-fast=false to run to the end")
 	}
-	if run.Cluster == nil {
+	if !checksCluster(run) {
 		notes = append(notes, assumptions(run.Workload)...)
 	} else {
 		notes = append(notes, clusterNotes(run.Workload)...)
@@ -42,7 +43,7 @@ func (r Check) allNotes() []string {
 	})
 	notes = append(notes, stepNotes(&run.Recording, func(step string) string { return step })...)
 	hasPressure := slices.ContainsFunc(run.Rounds, func(r measure.Round) bool { return r.System.Pressure != nil })
-	if !hasPressure && run.Cluster == nil && len(run.Rounds) > 0 {
+	if !hasPressure && !checksCluster(run) && len(run.Rounds) > 0 {
 		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from "+
 			"CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
@@ -113,11 +114,12 @@ func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []s
 		}
 	}
 	sizeAtLimits, _ := g.LimitSize()
+	storedIsGiven := g.Stored > 0
 	switch {
-	case g.Stored > 0 && g.Stored < g.Reserved():
+	case storedIsGiven && g.Stored < g.Reserved():
 		add("the stored size, %s, is below the %s of max_bytes, which a server reserves when it creates the streams",
 			g.Stored.Human(), g.Reserved().Human())
-	case g.Stored > 0 && g.Stored < sizeAtLimits/2:
+	case storedIsGiven && g.Stored < sizeAtLimits/2:
 		add("the stored size, %s, is far below the %s that the limits allow", g.Stored.Human(), sizeAtLimits.Human())
 	}
 	if g.Config.Compression == workload.CompressionS2 {
@@ -149,7 +151,8 @@ func withoutFilters(w workload.Workload) (unfiltered workload.Workload, assumpti
 	var fanout float64
 	for i, g := range w.Streams {
 		for j, c := range g.Consumers {
-			if c.Fanout == 0 && g.Config.Retention != workload.RetentionWorkQueue {
+			fanoutAssumed := c.Fanout == 0
+			if fanoutAssumed && g.Config.Retention != workload.RetentionWorkQueue {
 				perStream := float64(c.Count) / float64(g.Count)
 				fanout = max(1, math.Floor(perStream))
 				unfiltered.Streams[i].Consumers[j].Fanout = fanout

@@ -57,5 +57,5 @@ func TestQuietGroupIsNotTested(t *testing.T) {
 	if got, want := quietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
 		t.Errorf("quietGroupsNotTested = %q, want %q", got, want)
 	}
-	checkContains(t, NewCheck(run).notTested(), "block write of tiny")
+	checkContains(t, NewCheck(run).describeNotTested(), "block write of tiny")
 }

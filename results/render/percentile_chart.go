@@ -93,16 +93,16 @@ func (c *chart) addTargets(
 		if t.Metric != m || !c.canShow(t.Value) {
 			continue
 		}
-		if x, ok := percentileOf(t.Stat, latencies); ok {
+		if x, ok := percentileX(t.Stat, latencies); ok {
 			label := m.Title() + " " + t.Stat.String() + " " + describeLevel(t)
 			c.Targets = append(c.Targets, mark{X: x, Y: t.Value, Label: label, Color: color})
 		}
 	}
 }
 
-// percentileOf returns the x of a statistic on the curve of d. ok is false for a statistic that is not on the
+// percentileX returns the x of a statistic on the curve of d. ok is false for a statistic that is not on the
 // curve, such as a rate.
-func percentileOf(stat profiles.Stat, d *measure.Distribution) (x float64, ok bool) {
+func percentileX(stat profiles.Stat, d *measure.Distribution) (x float64, ok bool) {
 	switch stat.Name {
 	case profiles.StatMax:
 		return sampleCount(d), true

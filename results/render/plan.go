@@ -20,8 +20,9 @@ import (
 	"storebench/results/measure"
 )
 
-// Plan is the report of a plan. Its verdict is that of the plan's check, plus any problem of the search
-// itself, such as an incident in a trial.
+// Plan is the report of a plan: a check of the workload as given, and a search for the highest load. Each
+// trial of the search runs the workload scaled to another load. The verdict is that of the check, plus any
+// problem of the search itself, such as an incident in a trial.
 type Plan struct {
 	Check
 	plan     *results.Plan
@@ -63,7 +64,7 @@ func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	p := page.Page{
 		Command: r.Run.Volume.Path,
 		Status:  r.Verdict.Status.String(),
-		Lines:   r.headLines(atWorkload),
+		Lines:   r.topLines(atWorkload),
 		Parts:   []page.Part{r.problemsPart(atWorkload)},
 	}
 	if brief {
@@ -71,7 +72,7 @@ func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	}
 	latency := withTitle(r.latencyPart(), "Latency"+atWorkload+" (ms)", "operation")
 	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover"+atWorkload, "metric")
-	notTested := "not tested: " + strings.TrimSuffix(r.notTested(), ".")
+	notTested := "not tested: " + strings.TrimSuffix(r.describeNotTested(), ".")
 	notes := slices.Concat(r.mainNotes(), r.plan.Notes, []string{notTested})
 	otherNotes := slices.DeleteFunc(r.allNotes(), func(note string) bool { return slices.Contains(notes, note) })
 	trials := r.trialsPart()
@@ -83,9 +84,9 @@ func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	return p
 }
 
-// headLines returns the top of the report: the capacity, what was tested, and the verdict of the check.
+// topLines returns the top of the report: the capacity, what was tested, and the verdict of the check.
 // atWorkload names the load of the check, such as " at 800 msg/s".
-func (r Plan) headLines(atWorkload string) (lines page.Lines) {
+func (r Plan) topLines(atWorkload string) (lines page.Lines) {
 	lines.Add("Capacity", r.describeCapacity())
 	lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
 	lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
@@ -95,7 +96,7 @@ func (r Plan) headLines(atWorkload string) (lines page.Lines) {
 		}
 		lines = append(lines, line)
 	}
-	lines.Add("Delivers", r.volumeRates())
+	lines.Add("Delivers", r.describeVolumeRates())
 	lines.Add("Verdict", statusLabel(r.Verdict.Status)+atWorkload+": "+r.describeVerdict())
 	why := r.explain()
 	why.Also = "" // problemsPart lists the other faults
@@ -122,7 +123,7 @@ func (r Plan) describeCapacity() string {
 	default:
 		text = "Recommended load: " + describeLoad(r.Run.Workload, *c.Recommended) + "."
 	}
-	if c.MachineLimit != "" {
+	if r.limitedByMachine() {
 		text += " " + r.describeMachineLimit()
 	}
 	switch {
@@ -140,11 +141,26 @@ func (r Plan) describeCapacity() string {
 	return text
 }
 
+// limitedByMachine reports whether the test machine ran out of a resource before the volume failed.
+func (r Plan) limitedByMachine() bool { return r.Capacity.MachineLimit != "" }
+
+// trialAboveRecommended returns the trial with the lowest load that did not pass, or nil.
+func (r Plan) trialAboveRecommended() *capacity.Trial {
+	_, above := capacity.Bracket(r.Capacity.Trials, results.Warn)
+	return above
+}
+
+// trialAboveLimit returns the trial with the lowest load that neither passed nor warned, or nil.
+func (r Plan) trialAboveLimit() *capacity.Trial {
+	_, above := capacity.Bracket(r.Capacity.Trials, results.Inconclusive)
+	return above
+}
+
 // describeMachineLimit states how a resource of the test machine ended the search: it ran out during a trial,
 // or it was too small to start the next trial.
 func (r Plan) describeMachineLimit() string {
 	resource := machineLimitNames[r.Capacity.MachineLimit]
-	if _, limited := capacity.Bracket(r.Capacity.Trials, results.Inconclusive); limited != nil {
+	if limited := r.trialAboveLimit(); limited != nil {
 		return fmt.Sprintf("The trial at %s was limited by %s.", formatRate(limited.Rate), resource)
 	}
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
@@ -159,10 +175,10 @@ const (
 // upgradeAdvice returns what would raise the recommended load, or "" if the trials do not show that.
 func (r Plan) upgradeAdvice() string {
 	c := r.Capacity
-	_, firstMiss := capacity.Bracket(c.Trials, results.Warn)
+	aboveRecommended := r.trialAboveRecommended()
 	switch {
-	case firstMiss != nil && firstMiss.Bottleneck != nil:
-		return r.bottleneckUpgrade(firstMiss)
+	case aboveRecommended != nil && aboveRecommended.Bottleneck != nil:
+		return r.bottleneckUpgrade(aboveRecommended)
 	case c.MachineLimit == measure.ResourceCPUs:
 		return moreCPUs
 	case c.MachineLimit == measure.ResourceMemory:
@@ -195,7 +211,7 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 		return "a volume with more IOPS"
 	case m == metrics.Election:
 		return "a volume with more IOPS or lower latency"
-	case w.WaitsForFsync() || w.SerialFsyncs() > 0:
+	case dependsOnFsyncs(w):
 		return "a volume with lower fsync latency"
 	}
 	return r.scarcestShareUpgrade()
@@ -220,7 +236,7 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 	if gets := w.Scaled(l.Factor).GetRate(); gets > 0 {
 		parts = append(parts, formatCount(gets)+" gets/s")
 	}
-	if l.Store > 0 && unknownSizes(w) == nil {
+	if l.Store > 0 && allSizesKnown(w) {
 		parts = append(parts, l.Store.Human()+" on disk")
 	}
 	rate := formatRate(l.Rate)

@@ -19,8 +19,8 @@ import (
 // figures returns the lead chart, which shows what limits the load, the other charts of the trials, and the
 // charts of the check. A plan without trials leads with the most severe problem of its check.
 func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
-	searched := len(r.Capacity.Trials) > 1 || r.Capacity.MachineLimit != ""
-	if set == nil || !searched {
+	searched := len(r.Capacity.Trials) > 1 || r.limitedByMachine()
+	if !set.enabled() || !searched {
 		lead, check = r.Check.figures(set)
 		return lead, page.Figure{}, check
 	}
@@ -34,30 +34,28 @@ func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
 // first.
 func (r Plan) trialCharts() []*chart {
 	trials := r.Capacity.Trials
-	charts := r.missCharts()
+	charts := r.problemCharts()
 	if closest := closestThreshold(trials, loadMetrics...); closest != nil && charts == nil {
 		c := r.thresholdChart(*closest)
 		c.note = "The trials came closest to this threshold. " + c.note
 		charts = append(charts, c)
 	}
-	if r.Capacity.MachineLimit == "" {
+	if !r.limitedByMachine() {
 		return charts
 	}
-	_, firstMiss := capacity.Bracket(trials, results.Warn)
-	foundBottleneck := firstMiss != nil && firstMiss.Bottleneck != nil
+	aboveRecommended := r.trialAboveRecommended()
+	foundBottleneck := aboveRecommended != nil && aboveRecommended.Bottleneck != nil
 	if foundBottleneck {
 		return append(charts, r.machineChart())
 	}
 	return slices.Insert(charts, 0, r.machineChart())
 }
 
-// missCharts returns a chart for each problem of two trials: the first above the recommended load, and the
+// problemCharts returns a chart for each problem of two trials: the first above the recommended load, and the
 // first above the limit.
-func (r Plan) missCharts() (charts []*chart) {
-	_, aboveRecommended := capacity.Bracket(r.Capacity.Trials, results.Warn)
-	_, aboveLimit := capacity.Bracket(r.Capacity.Trials, results.Inconclusive)
+func (r Plan) problemCharts() (charts []*chart) {
 	plotted := map[string]bool{}
-	for _, trial := range []*capacity.Trial{aboveRecommended, aboveLimit} {
+	for _, trial := range []*capacity.Trial{r.trialAboveRecommended(), r.trialAboveLimit()} {
 		if trial == nil {
 			continue
 		}
@@ -93,7 +91,7 @@ func (r Plan) problemChart(f evaluate.Finding) *chart {
 			return required
 		})
 		_, available := evaluate.Space(r.Run)
-		c.addLevel(available, formatValue(available, units.Bytes)+" free", "fail")
+		c.addLevel(available, formatValue(available, units.Bytes)+" free", failColor)
 		return c
 	}
 	return nil
@@ -123,7 +121,7 @@ func (r Plan) thresholdChart(threshold profiles.Threshold) *chart {
 // addTrialThreshold draws a threshold as a level, or as a series if it grows with the load, like a required
 // rate.
 func (r Plan) addTrialThreshold(c *chart, id string, level profiles.Level) {
-	s := series{Label: "threshold to " + string(level), Color: string(level), Dash: dashPatterns[1]}
+	s := series{Label: "threshold to " + string(level), Color: levelColor(level), Dash: dashPatterns[1]}
 	var thresholds []profiles.Threshold
 	for _, trial := range r.Capacity.Trials {
 		for _, t := range trial.Run.Thresholds {
@@ -137,8 +135,9 @@ func (r Plan) addTrialThreshold(c *chart, id string, level profiles.Level) {
 		return
 	}
 	first, last := thresholds[0], thresholds[len(thresholds)-1]
-	if first.Value == last.Value {
-		c.addLevel(first.Value, describeLevel(first), string(level))
+	sameAtEveryLoad := first.Value == last.Value
+	if sameAtEveryLoad {
+		c.addLevel(first.Value, describeLevel(first), levelColor(level))
 	} else {
 		c.addSeries(s)
 	}
@@ -151,10 +150,10 @@ func (r Plan) machineChart() (c *chart) {
 		c = r.cpuChart()
 	case measure.ResourceMemory:
 		c = r.loadChart("peak memory of the test", units.Bytes, func(t capacity.Trial) float64 {
-			return float64(t.Run.StepOf(metrics.Backlog).PeakMemory)
+			return float64(workloadStep(t.Run).PeakMemory)
 		})
 		memory := r.Run.Host.UsableMemory()
-		c.addLevel(float64(memory), "this machine has "+formatBytes(memory), "inconclusive")
+		c.addLevel(float64(memory), "this machine has "+formatBytes(memory), inconclusiveColor)
 	case measure.ResourceSpace:
 		c = r.loadChart("message data to store", units.BytesPerSecond, func(t capacity.Trial) float64 {
 			return workload.Sum(t.Run.Workload, workload.StreamGroup.ByteRate)
@@ -169,19 +168,13 @@ func (r Plan) machineChart() (c *chart) {
 	return c
 }
 
-// cpuChart plots the share of the CPUs that each trial used, beside its shares of the volume.
+// cpuChart plots the share of this machine's CPUs that each trial used, and the CPU budget that ended the
+// search. For comparison, it adds the shares of the volume's IOPS and throughput as thin lines.
 func (r Plan) cpuChart() *chart {
-	c := r.loadChart("share of this machine's CPUs", units.Ratio, func(t capacity.Trial) float64 {
-		var shares []float64
-		for _, round := range t.Run.Rounds.Readings(metrics.Backlog).Rounds() {
-			if cpu := round.System.CPU; cpu != nil {
-				shares = append(shares, cpu.Used/t.Run.Host.UsableCPUs())
-			}
-		}
-		return measure.Mean(shares)
-	})
+	c := r.loadChart("share of this machine's CPUs", units.Ratio, meanCPUShare)
 	for i, m := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare} {
-		s := series{Label: "share of the volume's " + resourceNames[m], Color: seriesColor(i + 1), Style: thinLine}
+		color := seriesColor(i + 1) // the CPUs have the first color
+		s := series{Label: "share of the volume's " + resourceNames[m], Color: color, Style: thinLine}
 		for _, t := range r.Capacity.Trials {
 			if share, ok := t.Shares[m]; ok {
 				s.add(t.Rate, share)
@@ -189,10 +182,22 @@ func (r Plan) cpuChart() *chart {
 		}
 		c.addSeries(s)
 	}
-	c.addLevel(measure.CPUBudget, fmt.Sprintf("CPU budget of a trial: %.0f%%", 100*measure.CPUBudget), "inconclusive")
+	budgetLabel := fmt.Sprintf("CPU budget of a trial: %.0f%%", 100*measure.CPUBudget)
+	c.addLevel(measure.CPUBudget, budgetLabel, inconclusiveColor)
 	c.note += " A load is tried only if an estimate of its CPU use is within the budget, " +
 		"since latency above it would measure the CPUs."
 	return c
+}
+
+// meanCPUShare returns the mean share of the usable CPUs that a trial used while its workload ran.
+func meanCPUShare(t capacity.Trial) float64 {
+	var shares []float64
+	for _, round := range workloadRounds(t.Run) {
+		if cpu := round.System.CPU; cpu != nil {
+			shares = append(shares, cpu.Used/t.Run.Host.UsableCPUs())
+		}
+	}
+	return measure.Mean(shares)
 }
 
 // loadChart plots a value of each trial against its load. value returns NaN if the trial did not measure it.
@@ -206,15 +211,15 @@ func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial)
 	for _, t := range r.Capacity.Trials {
 		if y := value(t); c.canShow(y) {
 			s.add(t.Rate, y)
-			c.Dots = append(c.Dots, mark{X: t.Rate, Y: y, Label: trialVerdict(t), Color: t.Status.String()})
+			c.Dots = append(c.Dots, mark{X: t.Rate, Y: y, Label: trialVerdict(t), Color: statusColor(t.Status)})
 		}
 	}
 	c.addSeries(s)
 	if recommended := r.Capacity.Recommended; recommended != nil {
-		c.Events = append(c.Events, mark{X: recommended.Rate, Label: "recommended", Color: "pass"})
+		c.Events = append(c.Events, mark{X: recommended.Rate, Label: "recommended", Color: passColor})
 	}
 	if limit := r.Capacity.Limit; limit != nil && !r.Capacity.LimitAtLeast {
-		c.Events = append(c.Events, mark{X: limit.Rate, Label: "limit", Color: "fail"})
+		c.Events = append(c.Events, mark{X: limit.Rate, Label: "limit", Color: failColor})
 	}
 	return c
 }

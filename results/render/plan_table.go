@@ -41,11 +41,14 @@ func trialCells(t capacity.Trial) []string {
 
 // trialVerdict returns the verdict of a trial, or the resource of the test machine that made it inconclusive.
 func trialVerdict(t capacity.Trial) string {
-	if t.Status == results.Inconclusive && t.MachineLimit != "" {
+	if t.Status == results.Inconclusive && hitMachineLimit(t) {
 		return string(t.MachineLimit)
 	}
 	return statusLabel(t.Status)
 }
+
+// hitMachineLimit reports whether a resource of the test machine limited a trial.
+func hitMachineLimit(t capacity.Trial) bool { return t.MachineLimit != "" }
 
 // maxLatencyCell formats the max of the latency m. A lower bound begins with ">".
 func maxLatencyCell(run *results.Run, m metrics.Metric) string {
@@ -54,7 +57,8 @@ func maxLatencyCell(run *results.Run, m metrics.Metric) string {
 		return missing
 	}
 	text := formatMetric(m, *p.Max, units.Seconds)
-	if p.LowerBound(1) {
+	const maxQuantile = 1
+	if p.LowerBound(maxQuantile) {
 		return ">" + text
 	}
 	return text
@@ -92,12 +96,12 @@ func (r Plan) trialsPart() page.Part {
 	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
 		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
 		"Warnings about the idle volume do not count here.",
-		formatCount(r.plan.Trials[0].Run.StepOf(metrics.Backlog).Seconds))
+		formatCount(workloadStep(&r.plan.Trials[0].Run).Seconds))
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())
 	}
-	if slices.ContainsFunc(trials, func(t capacity.Trial) bool { return t.MachineLimit != "" }) {
+	if slices.ContainsFunc(trials, hitMachineLimit) {
 		p.Rest += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
 	}
 	return p

@@ -42,15 +42,15 @@ func describeMemory(w workload.Workload) string {
 // MiB".
 func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
 	size, known := g.WorkingSetSize()
-	set := formatBytes(int64(size))
+	data := formatBytes(int64(size))
 	switch {
 	case !known:
-		set = "streams of unknown size (set --stored)"
+		data = "streams of unknown size (set --stored)"
 	case size == g.WorkingSet:
-		set = "a working set of " + set
+		data = "a working set of " + data
 	}
 	if reads.MissRatio == 0 {
-		return fmt.Sprintf("with uniform access to %s, all blocks stay cached", set)
+		return fmt.Sprintf("with uniform access to %s, all blocks stay cached", data)
 	}
 	operations := "gets and overwrites"
 	switch {
@@ -60,7 +60,7 @@ func describeMisses(g workload.StreamGroup, reads workload.RandomReads) string {
 		operations = "gets"
 	}
 	return fmt.Sprintf("with uniform access to %s, %.0f%% of the %s read a block of %s",
-		set, math.Ceil(100*reads.MissRatio), operations, formatBytes(int64(reads.BlockBytes)))
+		data, math.Ceil(100*reads.MissRatio), operations, formatBytes(int64(reads.BlockBytes)))
 }
 
 // randomReadNotes returns what the model of random reads assumes besides describeMemory.
@@ -72,7 +72,8 @@ func randomReadNotes(w workload.Workload) (notes []string) {
 			notes = append(notes, withSubject(w.Subject(i), note))
 		}
 	}
-	if w.PageCache() == 0 {
+	indexFillsMemory := w.PageCache() == 0
+	if indexFillsMemory {
 		index := workload.Sum(w, workload.StreamGroup.IndexMemory)
 		notes = append(notes, fmt.Sprintf("the index of the keys alone needs about %s of memory, "+
 			"so a server with %s may run out of it, whatever its volume", index.Human(), w.Server.Memory.Human()))
@@ -182,9 +183,11 @@ func (d description) randomReadFraction(run *results.Run, use evaluate.Use) floa
 	return use.Share()
 }
 
-// describeMemoryToCache formats capacity.Requirements.Memory.
+// describeMemoryToCache describes the memory in which a server could cache all blocks that random reads load.
+// bytes is capacity.Requirements.Memory.
 func describeMemoryToCache(bytes float64) string {
-	if bytes == 0 {
+	sizeUnknown := bytes == 0
+	if sizeUnknown {
 		return "enough memory to cache its streams (--stored gives their size)"
 	}
 	return formatBytes(int64(bytes)) + " of memory"

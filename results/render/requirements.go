@@ -277,10 +277,11 @@ func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page
 // orderedRateCell formats the IOPS or the throughput of a volume. legend explains the cell's mark, and is
 // empty if the cell has none.
 func orderedRateCell(mustProvision bool, sustained, burst string) (cell, legend string) {
+	reliesOnBurst := burst != missing
 	switch {
 	case mustProvision:
 		return sustained + "*", "* Provision this."
-	case burst != missing:
+	case reliesOnBurst:
 		return withDetail(sustained, burst), "In parentheses: a burst that the volume relies on."
 	}
 	return sustained, ""
@@ -323,7 +324,8 @@ func (r Requirements) unsuitablePart() page.Part {
 // describeUnsuitable returns what a volume type lacks, or the excessive size that it would need.
 func describeUnsuitable(v capacity.Volume) string {
 	short := v.Shortfall
-	if short == nil {
+	onlyOversized := short == nil
+	if onlyOversized {
 		return "oversized: suffices only from " + quantityUnits[volumetype.Size].amount(float64(v.MinSize))
 	}
 	quantity := volumetype.Quantity(short.Quantity)

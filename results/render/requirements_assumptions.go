@@ -85,10 +85,12 @@ func settingName(w workload.Workload, field string) string {
 // sizeAssumption returns the assumption behind the size of g, a group of w. It returns "" if the size follows
 // from what the user has stated.
 func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
-	stored := settingName(w, "stored")
+	storedSetting := settingName(w, "stored")
 	size, _ := g.PeakSize()
 	basis := g.SizeBasis()
 	isQueue := g.Config.RemovesOnAck()
+	keysAssumed := g.Keys == 0
+	keepsNoHistory := g.Config.MaxMsgsPerSubject == 1
 	switch {
 	case hasNoLimits(g):
 		return growthAssumption(w, g)
@@ -97,47 +99,49 @@ func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 			g.Config.MaxBytes.Human(), describeEachStream(g), settingName(w, "stream-config"))
 	case basis == workload.ByStored, basis == workload.ByDeletes:
 		return ""
-	case basis == workload.ByKeys && g.Keys == 0:
+	case basis == workload.ByKeys && keysAssumed:
 		return fmt.Sprintf("%s keys, which hold %s; set their number with %s",
 			units.Comma(workload.DefaultKeys), size.Human(), settingName(w, "keys"))
-	case basis == workload.ByKeys && g.Config.MaxMsgsPerSubject == 1:
+	case basis == workload.ByKeys && keepsNoHistory:
 		return ""
 	case basis == workload.ByKeys:
-		return fmt.Sprintf("a full history for every key, which is %s; for less, set %s", size.Human(), stored)
+		return fmt.Sprintf("a full history for every key, which is %s; for less, set %s", size.Human(), storedSetting)
 	case basis == workload.ByMaxMsgs && isQueue:
 		return fmt.Sprintf("consumers stop until %s reaches max_msgs, which queues %s; for a smaller backlog, set %s",
-			describeEachStream(g), size.Human(), stored)
+			describeEachStream(g), size.Human(), storedSetting)
 	case basis == workload.ByMaxMsgs:
 		return fmt.Sprintf("%s reaches max_msgs, which is %s in all; for less, set %s",
-			describeEachStream(g), size.Human(), stored)
+			describeEachStream(g), size.Human(), storedSetting)
 	case isQueue:
 		return fmt.Sprintf("consumers stop for the whole max_age of %s at %s, which queues %s; "+
 			"for a smaller backlog, set %s",
-			formatAge(g.Config.MaxAge), formatRate(g.Rate), size.Human(), stored)
+			formatAge(g.Config.MaxAge), formatRate(g.Rate), size.Human(), storedSetting)
 	}
 	return fmt.Sprintf("%s without a pause for the whole max_age of %s, which stores %s; if that rate is a peak, "+
-		"set the size with %s", formatRate(g.Rate), formatAge(g.Config.MaxAge), size.Human(), stored)
+		"set the size with %s", formatRate(g.Rate), formatAge(g.Config.MaxAge), size.Human(), storedSetting)
 }
 
 // growthAssumption returns the assumption behind the size of streams without limits, with how fast they grow.
 func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
-	stored := settingName(w, "stored")
+	storedSetting := settingName(w, "stored")
 	growth := fmt.Sprintf("the store grows by %s per day", units.Size(g.KeptBytes(24*time.Hour)).Human())
 	if g.Config.RemovesOnAck() {
 		growth = fmt.Sprintf("a backlog grows by %s per hour while consumers are stopped",
 			units.Size(g.KeptBytes(time.Hour)).Human())
 	}
+	storedIsGiven := g.Stored > 0
+	idle := g.Rate == 0
 	switch {
-	case g.Stored > 0 && g.Rate == 0:
+	case storedIsGiven && idle:
 		return ""
-	case g.Stored > 0:
+	case storedIsGiven:
 		return fmt.Sprintf("the streams stay within %s (%s); without max_age, max_bytes or max_msgs, %s",
-			g.Stored.Human(), stored, growth)
-	case g.Rate == 0:
-		return "idle streams of unknown size; set " + stored
+			g.Stored.Human(), storedSetting, growth)
+	case idle:
+		return "idle streams of unknown size; set " + storedSetting
 	}
 	return fmt.Sprintf("no max_age, max_bytes or max_msgs, so %s; set a limit with %s, or the size with %s",
-		growth, settingName(w, "stream-config"), stored)
+		growth, settingName(w, "stream-config"), storedSetting)
 }
 
 // formatAge formats a max_age, in days if it is a whole number of them.
@@ -171,7 +175,7 @@ func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) stri
 	memoryToCache := capacity.Require(w, thresholds).Memory
 	flag := fmt.Sprintf("`--memory-limit %s`", units.Size(memoryToCache))
 	switch {
-	case memoryToCache == 0:
+	case memoryToCache == 0: // the size of the streams is unknown
 		return text
 	case w.RandomReadThroughput() > 0: // some reads miss the cache
 		return fmt.Sprintf("%s. With %s, all blocks stay cached, and %s is enough",

@@ -141,7 +141,9 @@ func (r Check) ruleRow(f evaluate.Finding) resultRow {
 		s := f.Slowdown
 		return row(withDetail("sustained slowdown", s.Metric.Title()), formatFactor(s.After/s.Before), "none")
 	case evaluate.RuleFileStore:
-		return row("max_file_store", formatBytes(int64(*f.Value)), ">= "+formatBytes(int64(f.Bound)))
+		limit := *f.Value
+		required := f.Bound
+		return row("max_file_store", formatBytes(int64(limit)), ">= "+formatBytes(int64(required)))
 	case evaluate.RuleFullLoad:
 		return row("part of the workload that ran", fmt.Sprintf("%.2g%%", 100*(*f.Value)), "100%")
 	case evaluate.RulePlatform:
@@ -193,7 +195,7 @@ func (r Check) formatThresholds(f evaluate.Finding) string {
 	switch {
 	case fail == nil:
 		return formatThreshold(*warn)
-	case warn == nil, !fail.Passes(warn.Value):
+	case warn == nil, !fail.Passes(warn.Value): // no value warns without also failing
 		return formatThreshold(*fail)
 	}
 	failsAt := formatThresholdValue(fail.Metric, fail.Value, fail.BaseUnit())
@@ -206,7 +208,7 @@ func (r Check) thresholdCounts() string {
 	count := map[string]int{}
 	for _, f := range r.Verdict.Deciding() {
 		inLatencyTable := f.Metric().Is(metrics.Operation)
-		if inLatencyTable || r.leftOut(f) {
+		if inLatencyTable || r.wasSkipped(f) {
 			count[outcomeLabel(f.Outcome)]++
 		}
 	}
@@ -234,12 +236,12 @@ var symbols = map[string]string{
 // rowFindings returns the most severe finding of each metric and subject, which is the finding that its table
 // row shows. The thresholds of steps that did not run have no row.
 func (r Check) rowFindings() []evaluate.Finding {
-	return slices.DeleteFunc(r.Verdict.Deciding(), r.leftOut)
+	return slices.DeleteFunc(r.Verdict.Deciding(), r.wasSkipped)
 }
 
-// leftOut reports whether the step of a threshold was skipped, by the user or because the run had already
+// wasSkipped reports whether the step of a threshold was skipped, by the user or because the run had already
 // failed.
-func (r Check) leftOut(f evaluate.Finding) bool {
+func (r Check) wasSkipped(f evaluate.Finding) bool {
 	failedFast := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
 	skippedAfterFailure := failedFast && f.Outcome == evaluate.NotMeasured
 	return f.Outcome == evaluate.Skipped || skippedAfterFailure
@@ -248,11 +250,11 @@ func (r Check) leftOut(f evaluate.Finding) bool {
 // thresholdsPart returns the table of the thresholds that are not in the latency table.
 func (r Check) thresholdsPart() page.Part {
 	p := resultTable("CAPACITY AND FAILOVER", r.thresholdRows())
-	if r.Run.Cluster != nil {
+	if checksCluster(r.Run) {
 		p.Columns[0] = "STEADY STATE"
 	}
 	var footnotes []string
-	if rates := r.volumeRates(); rates != "" && len(p.Rows) > 0 {
+	if rates := r.describeVolumeRates(); rates != "" && len(p.Rows) > 0 {
 		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
 	footnotes = append(footnotes, r.randomReadFootnotes()...)
@@ -287,7 +289,7 @@ func (r Check) fullScanFootnote() string {
 		return ""
 	}
 	stream := "the largest stream"
-	if unknownSizes(r.Run.Workload) != nil {
+	if !allSizesKnown(r.Run.Workload) {
 		stream += " of known size"
 	}
 	return fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source can block its publishes "+
@@ -298,12 +300,14 @@ func (r Check) fullScanFootnote() string {
 // out, or what limits a start-up time. It returns "" for most findings.
 func (r Check) titleDetail(f evaluate.Finding) string {
 	startup := evaluate.StartupOf(r.Run, f.Metric())
+	aboutStartup := startup.Seconds != 0
+	ranReducedLoad := r.Run.StepOf(f.Metric()).Fraction > 0 // 0 stands for the whole workload
 	switch {
 	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
 		return "no random reads"
-	case r.Run.StepOf(f.Metric()).Fraction > 0:
+	case ranReducedLoad:
 		return "reduced load"
-	case startup.Seconds == 0:
+	case !aboutStartup:
 		return ""
 	case startup.CPUBound():
 		return "CPU-bound"
@@ -311,9 +315,9 @@ func (r Check) titleDetail(f evaluate.Finding) string {
 	return "disk-bound"
 }
 
-// volumeRates returns the measured capacity, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read". It
-// returns "" if none was measured, or if the volume hung.
-func (r Check) volumeRates() string {
+// describeVolumeRates returns the measured capacity, such as "3,000 IOPS, 125 MB/s written, 125 MB/s read".
+// It returns "" if none was measured, or if the volume hung.
+func (r Check) describeVolumeRates() string {
 	var rates []string
 	var quota string
 	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {

@@ -33,13 +33,13 @@ func (d *description) describeRule(run *results.Run) {
 		d.fix = "run the check on Linux"
 	case evaluate.RuleDurable:
 		d.title = "The volume is not durable"
-		d.reasons = []string{withSource(run.Volume.Durability)}
+		d.reasons = []string{durabilityReason(run.Volume.Durability)}
 		d.impact = "acknowledged messages, votes and terms can be lost on power loss or reboot"
 		d.fix = durableFix
 	case evaluate.RuleSupported:
 		why, _ := run.Volume.Unsupported()
 		d.title = "The file system is not supported for JetStream"
-		d.reasons = []string{withSource(why)}
+		d.reasons = []string{durabilityReason(why)}
 		d.impact = "a fault of the file system can stop the store or lose acknowledged messages"
 		d.fix = durableFix
 	case evaluate.RuleNoopSync:

@@ -87,6 +87,7 @@ type thresholdJSON struct {
 	Uses    []evaluate.Use   `json:"uses,omitempty"` // the terms of a share
 }
 
+// summary returns the output of --json.
 func (r Check) summary() summaryJSON {
 	run := r.Run
 	v := r.Verdict
@@ -109,7 +110,7 @@ func (r Check) summary() summaryJSON {
 	}
 	s.Workload.Server.Version = serverVersion(run)
 	s.addMetrics(run.Rounds)
-	if run.Cluster != nil {
+	if checksCluster(run) {
 		s.Cluster = &clusterJSON{Address: run.Volume.Path, Name: run.Cluster.Name}
 		if problems := v.Problems(); len(problems) > 0 {
 			s.Cluster.Cause = problems[0].Cause
@@ -153,7 +154,7 @@ func (s *summaryJSON) addMetrics(rounds measure.Rounds) {
 		if m.Is(metrics.PerServer) {
 			bySubject = s.Servers
 		}
-		subjects := unique(readings.Subjects())
+		subjects := unique(readings.Subjects()) // without "", which stands for the whole run
 		if len(subjects) == 0 || m.Is(metrics.Histogram) {
 			s.Metrics.add(m, readings)
 		}

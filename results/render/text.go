@@ -39,11 +39,12 @@ func (r Check) writeText(w io.Writer, o Options) error {
 
 // partsAboveSummary returns the sections that a text report prints before its summary. Most runs have none.
 func (r Check) partsAboveSummary(o Options) []page.Part {
+	var noCharts *chartSet
 	var parts []page.Part
 	if o.Detail == Full {
-		parts = slices.Concat(r.detailParts(""), r.optionalParts(nil))
+		parts = slices.Concat(r.detailParts(noLoadSuffix), r.optionalParts(noCharts))
 	} else {
-		parts = compositionParts(&r.Run.Recording, nil)
+		parts = compositionParts(&r.Run.Recording, noCharts)
 	}
 	parts = append(parts, r.baselineParts()...)
 	if o.Histogram {
@@ -64,10 +65,10 @@ func (r Check) summaryLines(paint painter, detail Detail) (lines []string) {
 			lines = slices.Concat(lines, []string{""}, tableLines(table, paint), wrap("  ", table.Rest))
 		}
 	}
-	if r.onlyLatencies() {
+	if r.showsOnlyLatencies() {
 		return append(lines, "")
 	}
-	lines = slices.Concat(lines, []string{""}, wrap("Not tested: ", r.notTested()))
+	lines = slices.Concat(lines, []string{""}, wrap("Not tested: ", r.describeNotTested()))
 	notes := r.mainNotes()
 	if detail == Full {
 		notes = r.allNotes()
@@ -83,7 +84,7 @@ func (r Check) verdictLines(paint painter) []string {
 	word := statusLabel(r.Verdict.Status)
 	lines := wrap(word+"  ", r.describeVerdict())
 	lines[0] = strings.Replace(lines[0], word, paint(r.Verdict.Status.String(), word), 1)
-	if r.onlyLatencies() {
+	if r.showsOnlyLatencies() {
 		return lines
 	}
 	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))

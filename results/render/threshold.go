@@ -48,7 +48,7 @@ func describeObserved(f evaluate.Finding) string {
 
 // missedByLoss reports whether a threshold was missed only because operations failed or did not finish.
 func missedByLoss(f evaluate.Finding) bool {
-	valuePasses := f.Threshold != nil && f.Value != nil && f.Threshold.Passes(*f.Value)
+	valuePasses := isMeasuredThreshold(f) && f.Threshold.Passes(*f.Value)
 	return valuePasses && isFault(f) && f.Readings.Merged().Lost() > 0
 }
 
@@ -81,54 +81,62 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 	case f.Reason == evaluate.WarmCache:
 		reason = within + "the page cache may have been warm: " + describeCache(f.Readings)
 	case f.Reason == evaluate.MissingRounds:
-		reason = within + fmt.Sprintf("measured in only %d of %.0f rounds", len(f.Readings), f.Bound)
+		plannedRounds := f.Bound
+		reason = within + fmt.Sprintf("measured in only %d of %.0f rounds", len(f.Readings), plannedRounds)
 	case f.Reason == evaluate.Saturated:
 		reason = "requests queue even with a warm cache, so the wait may be far longer"
 	case f.Reason == evaluate.Hung:
 		reason = within + "the volume hung for longer than any completed write shows"
 	default:
-		return comparisonReasons(run, f)
+		return measuredReasons(run, f)
 	}
 	return []string{reason}
 }
 
-// comparisonReasons returns the reasons for a threshold whose outcome follows from comparing its value.
-func comparisonReasons(run *results.Run, f evaluate.Finding) []string {
+// measuredReasons explains the outcome of a threshold that had enough data. The first reason states on which
+// side of the threshold the value is. The others add what affected the value, such as lost operations.
+func measuredReasons(run *results.Run, f evaluate.Finding) []string {
 	t := f.Threshold
 	missed := len(f.Missed) > 0
-	var comparison string
-	switch {
-	case !missed:
-		comparison = "within the threshold"
-	case t.Op.HigherIsBetter():
-		comparison = "below the threshold"
-	default:
-		comparison = "above the threshold"
-	}
-	isShare := f.Uses != nil
-	if missed && len(f.Readings) > 1 && !isShare {
-		comparison += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
-	}
-
-	reasons := []string{comparison}
+	reasons := []string{describeSideOfThreshold(f)}
 	if f.Reason == evaluate.RateDropped {
+		earlierMedian := f.Bound
 		unit := t.Stat.Unit(f.Readings[0].Metric.Unit())
 		reasons = append(reasons, fmt.Sprintf("the last rounds count, since they fell from a median of %s: "+
-			"a cache filled or a burst credit ran out", formatValue(f.Bound, unit)))
+			"a cache filled or a burst credit ran out", formatValue(earlierMedian, unit)))
 	}
-	if lost := f.Readings.Merged().DescribeLost(); lost != "" && !t.Stat.PerRound() {
+	countsLostOperations := !t.Stat.PerRound()
+	if lost := f.Readings.Merged().DescribeLost(); lost != "" && countsLostOperations {
 		reasons = append(reasons, lost+", which counts against the threshold")
 	}
 	if missed && t.Stat.Name == profiles.StatMax {
 		reasons = append(reasons, stallReasons(f.Readings)...)
 	}
-	if f.Reason == evaluate.CPUContention && run.Cluster == nil {
+	if f.Reason == evaluate.CPUContention && !checksCluster(run) {
 		reasons = append(reasons, "the cause may be CPU contention on the host, not the volume")
 	}
 	return reasons
 }
 
-// describeCache explains why the page cache may have been warm, in the first such reading. There must be one.
+// describeSideOfThreshold returns a text such as "above the threshold in 2 of 3 rounds".
+func describeSideOfThreshold(f evaluate.Finding) string {
+	missed := len(f.Missed) > 0
+	if !missed {
+		return "within the threshold"
+	}
+	text := "above the threshold"
+	if f.Threshold.Op.HigherIsBetter() {
+		text = "below the threshold"
+	}
+	isShare := f.Uses != nil // a share is a single ratio of demand to capacity, not a value per round
+	if len(f.Readings) > 1 && !isShare {
+		text += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
+	}
+	return text
+}
+
+// describeCache explains why the page cache may have been warm. It describes the first reading whose cache
+// was not known to be cold, and there must be such a reading.
 func describeCache(readings measure.Readings) string {
 	warm := readings.Where(func(r measure.Reading) bool { return !r.System.Cache.Cold() })
 	cache := warm[0].System.Cache

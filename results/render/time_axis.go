@@ -62,8 +62,8 @@ func (a *timeAxis) newChart(title string, unit units.Unit) *chart {
 	return &chart{X: byClock, XLabel: "time (UTC)", Unit: unit, Time: a, Events: a.events, title: title}
 }
 
-// window returns the seconds that one point of a chart stands for.
-func (a *timeAxis) window() float64 { return (a.To - a.From) / windowsPerRun }
+// windowSeconds returns the seconds that one point of a chart stands for.
+func (a *timeAxis) windowSeconds() float64 { return (a.To - a.From) / windowsPerRun }
 
 func newSpan(from, seconds float64, label string) span {
 	const digits = 7
@@ -77,9 +77,10 @@ func (a *timeAxis) spanOf(r measure.Round) span {
 // stepRounds returns the rounds in order of time. It leaves out the rounds of the canary (the stall probe),
 // which runs alongside the steps.
 func (a *timeAxis) stepRounds() measure.Rounds {
-	rounds := slices.DeleteFunc(slices.Clone(a.rec.Rounds), func(r measure.Round) bool {
+	ofStallProbe := func(r measure.Round) bool {
 		return len(r.Measurements) == 1 && r.Measurements[0].Metric == metrics.IOStall
-	})
+	}
+	rounds := slices.DeleteFunc(slices.Clone(a.rec.Rounds), ofStallProbe)
 	slices.SortStableFunc(rounds, func(a, b measure.Round) int { return a.Start.Compare(b.Start) })
 	return rounds
 }
@@ -113,8 +114,8 @@ func (a *timeAxis) addStalls() {
 	waits := slices.DeleteFunc(a.longOperations(), func(wait span) bool {
 		return slices.ContainsFunc(stalls, wait.mostlyWithin)
 	})
-	a.addShade("an operation took "+formatSeconds(measure.StallSeconds)+" or more", "wait", waits...)
-	a.addShade(units.Plural(len(stalls), "I/O stall"), "stall", stalls...)
+	a.addShade("an operation took "+formatSeconds(measure.StallSeconds)+" or more", waitColor, waits...)
+	a.addShade(units.Plural(len(stalls), "I/O stall"), stallColor, stalls...)
 }
 
 // mostlyWithin reports whether other covers more than half of s.
@@ -185,7 +186,7 @@ func (a *timeAxis) addIncidents() {
 			label += " detected"
 			a.addHang(at, in.Step)
 		}
-		a.events = append(a.events, mark{X: at, Label: label, Color: "fail"})
+		a.events = append(a.events, mark{X: at, Label: label, Color: failColor})
 	}
 }
 
@@ -199,7 +200,7 @@ func (a *timeAxis) addHang(detected float64, step string) {
 		}
 	}
 	length := detected - from
-	a.addShade("the round that hung", "stall", newSpan(from, length, "no result for "+formatWholeSeconds(length)))
+	a.addShade("the round that hung", stallColor, newSpan(from, length, "no result for "+formatWholeSeconds(length)))
 	if step != "" {
 		a.Steps = append(a.Steps, newSpan(from, length, step))
 	}

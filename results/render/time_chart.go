@@ -34,7 +34,7 @@ func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart 
 		p99.endLine()
 		highest.endLine()
 	}
-	probe := a.maxSeries("stall probe (a small synced write)", "ink", a.rec.Rounds.Readings(metrics.IOStall))
+	probe := a.maxSeries("stall probe (a small synced write)", inkColor, a.rec.Rounds.Readings(metrics.IOStall))
 	probe.Style = pointsOnly
 	c.addSeries(p50, p99, highest, probe)
 	return c
@@ -46,7 +46,7 @@ func (a *timeAxis) splitAtGaps(lines []measure.Readings) (segments [][]measure.W
 	maxGap := (a.To - a.From) / 10
 	for _, readings := range lines {
 		previous := math.Inf(-1) // so that each line starts a segment
-		for _, w := range readings.Windows(a.Origin, a.window()) {
+		for _, w := range readings.Windows(a.Origin, a.windowSeconds()) {
 			if w.At-previous > maxGap {
 				segments = append(segments, nil)
 			}
@@ -61,7 +61,7 @@ func (a *timeAxis) splitAtGaps(lines []measure.Readings) (segments [][]measure.W
 // maxSeries plots the max latency of readings.
 func (a *timeAxis) maxSeries(label, color string, readings measure.Readings) series {
 	s := series{Label: label, Color: color, Style: thinLine}
-	for _, w := range readings.Windows(a.Origin, a.window()) {
+	for _, w := range readings.Windows(a.Origin, a.windowSeconds()) {
 		s.add(w.At, w.Max)
 	}
 	return s
@@ -168,7 +168,7 @@ func (a *timeAxis) sampledSeries(label, color string, m metrics.Metric, combine 
 		}
 	}
 	s := series{Label: label, Color: color}
-	windowIndex := func(s sample) float64 { return math.Floor(s.at / a.window()) }
+	windowIndex := func(s sample) float64 { return math.Floor(s.at / a.windowSeconds()) }
 	for _, window := range results.GroupBy(samples, windowIndex) {
 		var values []float64
 		for _, sample := range window {

@@ -10,6 +10,7 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 	"storebench/results/system"
 )
 
@@ -19,7 +20,8 @@ func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
 // describeVerdict returns the one-sentence summary that follows PASS, FAIL and so on.
 func (r Check) describeVerdict() string {
 	v := r.Verdict
-	subject := targetName(r.Run)
+	target := targetName(r.Run)
+	hasDurabilityRisk := v.Durability.Risk() > 0
 	switch {
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
@@ -30,25 +32,25 @@ func (r Check) describeVerdict() string {
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
-		return "This " + subject + " is slower than in the baseline."
+		return "This " + target + " is slower than in the baseline."
 	case r.failsOnly(isCustomThreshold):
-		return fmt.Sprintf("This %s missed your threshold %s.", subject, v.Problems()[0].Threshold)
+		return fmt.Sprintf("This %s missed your threshold %s.", target, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
-		return "This " + subject + " cannot sustain the workload."
-	case v.Status == results.Inconclusive && v.Durability.Risk() > 0:
+		return "This " + target + " cannot sustain the workload."
+	case v.Status == results.Inconclusive && hasDurabilityRisk:
 		return "This volume may not be safe for JetStream, and is not qualified."
 	case v.Status == results.Inconclusive:
-		return "This run does not show whether the " + subject + " sustains the workload."
+		return "This run does not show whether the " + target + " sustains the workload."
 	case slices.ContainsFunc(v.Findings, evaluate.Finding.AboutDurability):
 		return "This volume fails no threshold, but may not be safe for JetStream."
 	case !r.ranWorkload():
 		return "This volume fails no threshold of the profile, which does not run the workload."
 	case v.Status == results.Warn:
 		return r.describeWarning()
-	case r.Run.Cluster == nil && profiles.Screening(r.Run.Profile.Duration):
+	case !checksCluster(r.Run) && profiles.Screening(r.Run.Profile.Duration):
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
-	return "This " + subject + " can sustain the workload."
+	return "This " + target + " can sustain the workload."
 }
 
 // failsOnly reports whether the run failed, and every failed finding matches.
@@ -66,7 +68,7 @@ func (r Check) failsOnly(matches func(evaluate.Finding) bool) bool {
 
 // describeWarning returns the headline of a WARN, which states the worst effect that clients would notice.
 func (r Check) describeWarning() string {
-	subject := "This " + targetName(r.Run)
+	thisTarget := "This " + targetName(r.Run)
 	var pauses, slowOperations, coldStarts, custom []evaluate.Finding
 	for _, f := range r.Verdict.With(evaluate.Warned) {
 		switch {
@@ -83,21 +85,21 @@ func (r Check) describeWarning() string {
 	}
 	switch {
 	case slices.ContainsFunc(pauses, func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleSlowdown }):
-		return subject + " slowed down during the run: expect the lower speed, and perhaps pauses of seconds."
+		return thisTarget + " slowed down during the run: expect the lower speed, and perhaps pauses of seconds."
 	case pauses != nil:
-		return subject + " has little margin for the workload: expect pauses of seconds."
+		return thisTarget + " has little margin for the workload: expect pauses of seconds."
 	case r.Verdict.Has(evaluate.RuleFileStore):
-		return subject + " keeps up with the workload, but the streams outgrow max_file_store."
+		return thisTarget + " keeps up with the workload, but the streams outgrow max_file_store."
 	case slowOperations != nil && r.Run.Workload.Replicated():
-		return subject + " keeps up with the workload, but expect slow failovers and restarts."
+		return thisTarget + " keeps up with the workload, but expect slow failovers and restarts."
 	case slowOperations != nil:
-		return subject + " keeps up with the workload, but expect slow restarts."
+		return thisTarget + " keeps up with the workload, but expect slow restarts."
 	case coldStarts != nil:
-		return subject + " keeps up with the workload, but " + describeColdStart(coldStarts[0]) + "."
+		return thisTarget + " keeps up with the workload, but " + describeColdStart(coldStarts[0]) + "."
 	case custom != nil:
-		return fmt.Sprintf("%s missed your threshold %s.", subject, custom[0].Threshold)
+		return fmt.Sprintf("%s missed your threshold %s.", thisTarget, custom[0].Threshold)
 	}
-	return subject + " keeps up with the workload, but this run could not rule out a warning."
+	return thisTarget + " keeps up with the workload, but this run could not rule out a warning."
 }
 
 // pausesSteadyLoad reports whether a warning predicts pauses under the workload, rather than only a slow
@@ -124,9 +126,10 @@ func describeColdStart(f evaluate.Finding) string {
 // describePromise returns what the verdict claims about real servers, to follow "Expect". It returns ""
 // unless the workload and its failover ran on a safe volume, with exit code 0.
 func (r Check) describePromise() string {
-	ranLoad := hasStep(r.Run, metrics.Backlog) && hasStep(r.Run, metrics.WriteFullStateSync)
+	ranLoad := hasStep(r.Run, metrics.Backlog)
+	ranFailover := hasStep(r.Run, metrics.WriteFullStateSync)
 	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
-	if r.Verdict.Status > results.Warn || !ranLoad || unsafe {
+	if r.Verdict.Status > results.Warn || !ranLoad || !ranFailover || unsafe {
 		return ""
 	}
 	promise := results.PassPromise
@@ -148,9 +151,9 @@ func (r Check) describePromise() string {
 	return text + "."
 }
 
-// onlyLatencies reports whether the only finding is that the operating system is not Linux. The report then
-// shows the latencies, without notes or an explanation.
-func (r Check) onlyLatencies() bool {
+// showsOnlyLatencies reports whether the only finding is that the operating system is not Linux. The report
+// then shows the latencies, without notes or an explanation.
+func (r Check) showsOnlyLatencies() bool {
 	return len(r.Verdict.Findings) == 1 && r.Verdict.Has(evaluate.RulePlatform)
 }
 
@@ -161,6 +164,16 @@ func (r Check) ranWorkload() bool {
 
 // hasStep reports whether run has a step that measures m.
 func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Name != "" }
+
+// workloadStep returns the step that runs the workload on the volume, which is the step that measures the
+// backlog. It returns the zero value if run has no such step.
+func workloadStep(run *results.Run) results.Step { return run.StepOf(metrics.Backlog) }
+
+// workloadRounds returns the rounds in which the workload ran on the volume, which are those with a backlog
+// reading.
+func workloadRounds(run *results.Run) measure.Rounds {
+	return run.Rounds.Readings(metrics.Backlog).Rounds()
+}
 
 // describeUndecided lists the thresholds that were neither passed nor missed, unless the run failed anyway.
 func (r Check) describeUndecided() string {
@@ -183,7 +196,7 @@ func undecidedThresholds(v evaluate.Verdict) string {
 
 // targetName returns what a run checked: "volume" or "cluster".
 func targetName(run *results.Run) string {
-	if run.Cluster != nil {
+	if checksCluster(run) {
 		return "cluster"
 	}
 	return "volume"
