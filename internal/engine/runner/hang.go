@@ -105,7 +105,7 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioAc
 // awaitWorker waits until t completes a request, whether of p or of another process. It returns an error that
 // matches worker.ErrTimeout if t is hung. others are the process IDs of further workers that use t.
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
-	cpu := sampling.StartSampler("")
+	cpu := startCPUSampler()
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
 	cpuLost := cpu.Stop().CPULost()
 	if !hung {
@@ -151,8 +151,8 @@ func writeOnce(ctx context.Context, dir volume.DirRef, _ worker.Out[worker.None]
 	return err
 }
 
-// watchForHang watches t while the worker pid uses it, and cancels watched if it hangs. end ends
-// the watch, waits for the outcome of a pending test write, and returns the hang or nil.
+// watchForHang watches t in the background while the worker pid uses it, and cancels the context watched if t
+// hangs. The function end stops watching, waits for a pending test write, and returns the hang or nil.
 func watchForHang(ctx context.Context, t *target, pid int) (watched context.Context, end func() error) {
 	watched, cancel := context.WithCancelCause(ctx)
 	var hang error
@@ -181,6 +181,6 @@ func (r *session) finalHangCheck(ctx context.Context) {
 		return
 	}
 	if hang := testWrite(ctx, r.primary()); hang != nil {
-		r.halt("", 0, hang)
+		r.haltOutsideRounds(hang)
 	}
 }

@@ -15,8 +15,8 @@ import (
 // stopOutOfTime stops a step, and records an incident if it had too few rounds. In a soak, one round is enough.
 func (r *session) stopOutOfTime(s *step) {
 	s.stopped = true
-	soaked := r.Soak && s.roundsStarted > 0
-	if s.roundsStarted < s.Rounds && !soaked {
+	enoughForSoak := r.Soak && s.roundsStarted > 0
+	if s.roundsStarted < s.Rounds && !enoughForSoak {
 		r.addIncident(results.OutOfTime, s.Name, s.roundsStarted+1,
 			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.roundsStarted, s.Rounds, r.TimeLimit))
 	}
@@ -29,7 +29,8 @@ func (r *session) recordAbort(s *step, cause error) {
 		return
 	}
 	s.stopped = true
-	r.addIncident(results.Aborted, s.Name, s.roundsStarted, fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
+	r.addIncident(results.Aborted, s.Name, s.roundsStarted,
+		fmt.Errorf("%w, so the step's remaining rounds were skipped", cause))
 }
 
 // recordFailure records the error of a round, and stops the step or halts the run.
@@ -83,6 +84,14 @@ func (r *session) halt(step string, round int, cause error) {
 		kind = results.Interrupted
 	}
 	r.addIncident(kind, step, round, cause)
+}
+
+// haltOutsideRounds is halt for a cause that belongs to no step.
+func (r *session) haltOutsideRounds(cause error) { r.halt("", 0, cause) }
+
+// addIncidentOutsideRounds is addIncident for a cause that belongs to no step.
+func (r *session) addIncidentOutsideRounds(kind results.IncidentKind, cause error) {
+	r.addIncident(kind, "", 0, cause)
 }
 
 // addIncident records an incident in the result and reports it to the observer.

@@ -26,13 +26,15 @@ func Clean(ctx context.Context, dir string, before func(volume.Leftover)) ([]Cle
 	if err != nil {
 		return nil, err
 	}
-	force := volume.ClearOptions{Foreign: os.Geteuid() == 0, Kept: found.Named}
+	isRoot := os.Geteuid() == 0
+	force := volume.ClearOptions{Foreign: isRoot, Kept: found.Named}
 	var cleaned []CleanResult
 	var failed error
 	for _, old := range found.Leftovers {
 		result := CleanResult{Path: old.Path, RunID: old.Marker.RunID}
 		ofOtherUser := old.Foreign && !force.Foreign
-		notOurs := ofOtherUser || old.Marker.RunID == ""
+		runUnknown := old.Marker.RunID == ""
+		notOurs := ofOtherUser || runUnknown
 		mayBeLocked := old.Locked || old.Lockless
 		mayBeInUse := mayBeLocked && !old.Dead
 		kept := old.Marker.Keep && !force.Kept
@@ -58,7 +60,7 @@ type leftoverListing struct {
 	Named     bool // the directory is itself the scratch directory
 }
 
-// listLeftovers finds the scratch directories in dir through a worker.
+// listLeftovers finds, through a worker, the scratch directories that other runs have left in dir.
 func listLeftovers(ctx context.Context, dir string) (leftoverListing, error) {
 	found, err := listTask.Call(ctx, "the volume of "+dir, dir, worker.Timeouts{Idle: worker.StallTimeout})
 	if errors.Is(err, worker.ErrTimeout) {

@@ -8,7 +8,8 @@ import (
 	"storebench/internal/sys/volume"
 )
 
-// checkLiveData refuses to load a file system that has a live JetStream store.
+// checkLiveData returns an error if the search found a live JetStream store on the file system, because the
+// run would slow that server down. With AllowLive, it only warns.
 func (r *session) checkLiveData(search volume.StoreSearch) error {
 	if len(search.Stores) == 0 {
 		if search.HiddenServer {
@@ -46,11 +47,13 @@ const (
 )
 
 // liveGuard detects that a run slows down a live server on the same volume, by comparing the
-// canary's recent fsync latency with its baseline.
+// latency of the supervisor's recent fsyncs with a baseline from before the load.
 type liveGuard struct {
 	baseline float64 // seconds; 0 until the first window is full
 	window   []float64
 }
+
+func (g *liveGuard) hasBaseline() bool { return g.baseline > 0 }
 
 // observe records an fsync latency and reports whether the run is slowing down the live server. The first
 // full window sets the baseline. After that, the window slides over the most recent latencies.
@@ -64,7 +67,7 @@ func (g *liveGuard) observe(seconds float64) bool {
 	}
 	g.window = g.window[len(g.window)-canaryWindow:]
 	median := g.median()
-	if g.baseline == 0 {
+	if !g.hasBaseline() {
 		g.baseline = median
 		g.window = g.window[:0]
 		return false

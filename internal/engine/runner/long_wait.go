@@ -23,6 +23,13 @@ type process interface {
 // errCPUContention marks a timeout that CPU contention may have caused.
 var errCPUContention = errors.New("timed out under CPU contention")
 
+// startCPUSampler starts a sampler that is used only to measure CPU contention. The CPU time of the processes
+// in pids counts as this process's own.
+func startCPUSampler(pids ...int) *sampling.Sampler {
+	const noDevice = ""
+	return sampling.StartSampler(noDevice, pids...)
+}
+
 // discountCPUWait wraps a timeout in errCPUContention if cpuLost, the fraction of CPU time lost to
 // contention, is large. A worker that was blocked in the kernel needed no CPU, so its timeout is returned
 // unchanged, as is any other error.
@@ -44,12 +51,19 @@ func isStall(err error) bool {
 // asleep or its server under CPU contention.
 const longWait = 2 * time.Second
 
+// waitFilter selects the waits that watchWaits counts.
+type waitFilter int
+
+const (
+	allWaits waitFilter = iota
+	// waitsOnBusyDevice counts a wait only while the target's device has a request in flight. The final sync
+	// needs that: it also waits for the data of other processes, which may be going to another device.
+	waitsOnBusyDevice
+)
+
 // watchWaits watches a worker for long waits on t. The function that it returns records an
 // incident if there was one, and reports whether the wait continues.
-//
-// With onlyIfBusy, a wait counts only while t's device has a request in flight. The final sync needs that:
-// it also waits for the data of other processes, which may be going to another device.
-func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(when string) (continues bool)) {
+func (r *session) watchWaits(t *target, p process, filter waitFilter) (end func(when string) (continues bool)) {
 	if t.role == roleMemory {
 		return func(string) bool { return false }
 	}
@@ -57,7 +71,7 @@ func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(wh
 	var idleSamples uint64 // each counts as progress, like a completed request
 	stop := p.WatchStalls(func() uint64 {
 		requests, busy := completed()
-		if onlyIfBusy && !busy {
+		if filter == waitsOnBusyDevice && !busy {
 			idleSamples++
 		}
 		return requests + idleSamples
@@ -67,15 +81,15 @@ func (r *session) watchWaits(t *target, p process, onlyIfBusy bool) (end func(wh
 		longest, current := stop()
 		longest += samplingError
 		if longest >= longWait {
-			r.addIncident(results.SlowOperation, "", 0,
+			r.addIncidentOutsideRounds(results.SlowOperation,
 				fmt.Errorf("I/O on %s stalled for about %.1f s %s", t, longest.Seconds(), when))
 		}
 		return current+samplingError >= longWait
 	}
 }
 
-// finalSync detects failed background writes: most messages and consumer states are never
-// fsynced. It also writes out the dirty pages of others, so it is skipped on a volume with live data.
+// finalSync syncs the volume's file system to detect failed background writes, since most messages and consumer
+// states are never fsynced. That also writes the dirty pages of other processes, so it is skipped with AllowLive.
 func (r *session) finalSync(ctx context.Context) {
 	if r.halted != nil || r.AllowLive {
 		return
@@ -85,12 +99,12 @@ func (r *session) finalSync(ctx context.Context) {
 		return
 	}
 	defer p.Stop(worker.ExitGrace)
-	endWatch := r.watchWaits(r.primary(), p, true)
+	endWatch := r.watchWaits(r.primary(), p, waitsOnBusyDevice)
 	defer endWatch("during the final sync")
 	timeout := max(r.capToDeadline(worker.StallTimeout), longWait+time.Second)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[worker.None]) {})
 	if workerErr, ok := errors.AsType[*worker.Error](err); ok && workerErr.Kind == worker.KindVolume {
-		r.addIncident(results.VolumeError, "", 0, fmt.Errorf("a background write failed: %w", workerErr))
+		r.addIncidentOutsideRounds(results.VolumeError, fmt.Errorf("a background write failed: %w", workerErr))
 	}
 }
 

@@ -40,9 +40,10 @@ type memoryEstimate struct {
 func estimateMemory(steps []Step, limits probes.Limits) memoryEstimate {
 	unlimited := limits
 	unlimited.Memory = 0
+	memoryUnknown := limits.Memory == 0
 	return memoryEstimate{
 		need: roundUpMemory(baseMemory + largestRound(steps, unlimited)),
-		fits: limits.Memory == 0 || largestRound(steps, limits) <= limits.Memory,
+		fits: memoryUnknown || largestRound(steps, limits) <= limits.Memory,
 	}
 }
 

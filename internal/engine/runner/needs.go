@@ -34,7 +34,7 @@ func footprint(role role, steps []*step) probes.Footprint {
 			peer := info.PeerFootprint
 			f = probes.Footprint{Bytes: peerServers * peer.Bytes, Files: peerServers * peer.Files}
 		}
-		if s.isCanary() {
+		if s.IsCanary() {
 			alongside = f
 		} else {
 			largest.Bytes = max(largest.Bytes, f.Bytes)
@@ -81,7 +81,9 @@ func (r *session) fitSteps(limits probes.Limits) {
 			caveats = append(caveats, caveat)
 		}
 		stepsWith[caveat] = append(stepsWith[caveat], s.Name)
-		if info := fitted.Probe.Info(); r.Soak && info.Fraction > 0 {
+		info := fitted.Probe.Info()
+		scaledDown := info.Fraction > 0
+		if r.Soak && scaledDown {
 			r.warn("only a part of the workload fits this machine (limit: %s), so this soak test may end INCONCLUSIVE",
 				info.LimitedBy)
 		}

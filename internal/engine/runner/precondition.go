@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/sys/sampling"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
 	"storebench/internal/worker"
@@ -23,11 +22,11 @@ const minPreconditionRate = 2e6
 // distinguishes a slow volume from a hung one.
 const fillChunk = 8 << 20
 
-// precondition writes the space that the rounds need on the volume once, so that they pay no
-// first-write penalty. It does not count against the time limit.
+// precondition writes the space that the rounds need on the volume once, because some volumes are slower on
+// the first write to a block. It does not count against the time limit.
 func (r *session) precondition(ctx context.Context) {
 	if err := r.preconditionTarget(ctx, r.primary()); err != nil {
-		r.halt("", 0, err)
+		r.haltOutsideRounds(err)
 	}
 }
 
@@ -36,7 +35,7 @@ func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	bytes := t.need.Bytes
 	r.progress(Progress{Note: fmt.Sprintf("preconditioning %s: writing %s", t.Facts.Path, formatSize(bytes))})
 	start := time.Now()
-	sampler := sampling.StartSampler("")
+	sampler := startCPUSampler()
 	in := fillInput{Scratch: t.scratch, Bytes: bytes, Reserve: t.reserve}
 	timeout := worker.StallTimeout + units.FromSeconds(float64(bytes)/minPreconditionRate)
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: worker.StallTimeout})

@@ -47,7 +47,7 @@ func (r *session) preflight(ctx context.Context) error {
 // shares its storage.
 func (r *session) checkDistinct() error {
 	primary := r.primary()
-	memory := r.memory()
+	memory := r.memoryTarget()
 	if memory == nil {
 		return nil
 	}
@@ -92,9 +92,11 @@ func (t *target) sameFileSystem(other *target) bool {
 
 // removeLeftovers removes the scratch directories of this user's dead runs from t.
 //
-// A directory that cannot be removed is an error on the volume, because its run may be alive and disturb the
-// measurements. It is only a warning in the memory directory, where it merely takes space, if it is marked to
-// be kept, and if it belongs to another user, since any user could otherwise block a run.
+// A directory that may not be removed is an error, because its run may be alive and disturb the measurements.
+// In three cases it is only a warning:
+//   - It is in the memory directory, where it merely takes space.
+//   - It is marked to be kept.
+//   - It belongs to another user. Any user could otherwise block a run.
 func (r *session) removeLeftovers(ctx context.Context, t *target) error {
 	removed := false
 	for _, old := range t.Leftovers {

@@ -33,7 +33,8 @@ func (s *step) checkResourceLimits() error {
 		{unix.RLIMIT_FSIZE, maxFileSize, "bytes per file (RLIMIT_FSIZE)", "-f", 512},
 	} {
 		var limit unix.Rlimit
-		exempt := l.resource == unix.RLIMIT_NPROC && os.Geteuid() == 0
+		isRoot := os.Geteuid() == 0
+		exempt := l.resource == unix.RLIMIT_NPROC && isRoot
 		if unix.Getrlimit(l.resource, &limit) == nil && limit.Cur < l.need && !exempt {
 			return cmderr.Usagef("step %s needs %d %s, but the limit is %d: raise it, for example with ulimit %s %d",
 				s.Name, l.need, l.what, limit.Cur, l.flag, l.need/l.unit)

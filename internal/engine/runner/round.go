@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"storebench/internal/sys/linux"
-	"storebench/internal/sys/sampling"
 	"storebench/internal/worker"
 	"storebench/probes"
 	"storebench/results/measure"
@@ -86,7 +85,7 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 
 // awaitRound records the measurements of a round's worker, and returns how the round ended.
 func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent], s *step) error {
-	sampler := sampling.StartSampler("", p.PID())
+	sampler := startCPUSampler(p.PID())
 	timeout := r.capToDeadline(s.Warmup + s.Duration + s.Probe.Info().Overhead + r.maxOverrun())
 	aborted := false
 	err := p.Await(ctx, worker.Timeouts{Total: timeout}, func(m worker.Message[roundEvent]) {
@@ -126,9 +125,9 @@ const finishedExitGrace = 2 * time.Second
 
 // stopWorker ends a round's worker and reports whether it exited. A process cannot exit before its
 // writes in flight have completed, so stopWorker waits for them until the deadline or the end of ctx.
-func (r *session) stopWorker(ctx context.Context, p *worker.Process[roundEvent], outcome error) (exited bool) {
+func (r *session) stopWorker(ctx context.Context, p *worker.Process[roundEvent], roundErr error) (exited bool) {
 	grace := worker.ExitGrace
-	if outcome == nil {
+	if roundErr == nil {
 		grace = finishedExitGrace
 	}
 	if p.Stop(grace) {
@@ -172,7 +171,7 @@ func (r *session) clusterInput(s *step) *clusterInput {
 	if !s.runsCluster() {
 		return nil
 	}
-	return &clusterInput{Server: r.Server, Memory: r.memory().scratch}
+	return &clusterInput{Server: r.Server, Memory: r.memoryTarget().scratch}
 }
 
 // record adds rounds of s to the result.

@@ -92,7 +92,8 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	}
 	env, err := dirs.prepare(ctx, in)
 	if err != nil {
-		return errors.Join(err, canary.Stop(false))
+		const aborted = false // the probe has not started, so it has no writes in flight
+		return errors.Join(err, canary.Stop(aborted))
 	}
 	env.Probe = probe.Info()
 	env.Canary = canary
@@ -108,8 +109,8 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	go env.Meter.Watch(watching, func(reading activity.Reading) { send(roundEvent{Live: &reading}) })
 	measured, err := probe.Run(ctx, env)
 
-	if isEnvironmental(err) || checkSuspended() != nil { // failed or delayed operations would count against the volume
-		measured = nil
+	if isEnvironmental(err) || wasSuspended() {
+		measured = nil // failed or delayed operations would count against the volume
 	}
 	if in.MinSlice > 0 {
 		measured.Downsample(in.MinSlice)
@@ -137,6 +138,8 @@ func checkSuspended() error {
 	return nil
 }
 
+func wasSuspended() bool { return checkSuspended() != nil }
+
 // canaryFile is the file that a canary writes. It is directly in the scratch directory, so the
 // canary keeps running while the round's directory is removed.
 const canaryFile = "canary"
@@ -149,7 +152,7 @@ func startCanary(in roundInput, setup func() error, send func(roundEvent)) (*pro
 	}
 	var canary probes.Canary
 	report := func(r measure.Round) {
-		if checkSuspended() == nil {
+		if !wasSuspended() {
 			send(roundEvent{Canary: measure.Rounds{r}})
 		}
 	}

@@ -48,8 +48,9 @@ type Runner struct {
 
 	// TimeLimit bounds the run, including cleanup.
 	TimeLimit time.Duration
-	// Soak repeats the rounds until the time limit, and continues after a slow period: a storm on a
-	// volume without burst credit leaves thousands of writes in flight.
+	// Soak makes the run an endurance test, which repeats the rounds until the time limit. It also continues
+	// after an aborted round: a simulated failover on a volume without burst credit leaves thousands of writes
+	// in flight.
 	Soak bool
 	// Failed, if set, is called before each round with the recording so far. A certain failure ends the run.
 	// If a step only seems to fail, Failed names it as the suspect, and its remaining rounds run first.
@@ -72,6 +73,9 @@ type Runner struct {
 
 // Server is the nats-server binary of the test cluster. The zero value is the embedded one.
 type Server struct{ Program, Version string }
+
+// IsEmbedded reports whether s is the nats-server that is built into storebench.
+func (s Server) IsEmbedded() bool { return s.Program == "" }
 
 // Reserve is the free space that a run leaves on a volume.
 type Reserve struct {
@@ -149,13 +153,14 @@ func (r *session) run(ctx context.Context) (*results.Recording, error) {
 		r.finalSync(ctx)
 		r.finalHangCheck(ctx)
 		if r.rounds == 0 {
-			err = context.Cause(ctx)
+			err = context.Cause(ctx) // an interruption before the first round leaves no result
 		}
 	case errors.As(err, new(stalledError)):
-		r.addIncident(results.Stalled, "", 0, err)
+		r.addIncidentOutsideRounds(results.Stalled, err)
 		err = nil
 	}
-	r.close(ctx.Err() != nil)
+	interrupted := ctx.Err() != nil
+	r.close(interrupted)
 	if err != nil {
 		return nil, err
 	}

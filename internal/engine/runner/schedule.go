@@ -17,8 +17,8 @@ import (
 //	set 3   B A C
 //
 // Sets spread a step's rounds over the run, and shuffling varies their order, so that neither a slow period nor
-// the preceding step biases a result. The first set keeps the given order because that has the election storms
-// last: on a very slow volume they leave writes in flight for a long time.
+// the preceding step biases a result. The first set keeps the given order, which has the simulated failovers
+// last: on a very slow volume their elections leave writes in flight for a long time.
 //
 // A soak continues with further sets for as long as a round fits in the time limit.
 func (r *session) schedule(ctx context.Context) {
@@ -52,8 +52,8 @@ func (r *session) schedule(ctx context.Context) {
 	r.repeatUndecided(ctx)
 }
 
-// isDue reports whether s has had a smaller share of its rounds than set is of plannedSets. A run that ends
-// early thus leaves every step with at least its proportional share of rounds.
+// isDue reports whether s gets a round in the given set, which is when roundsStarted/Rounds is below
+// set/plannedSets. A run that ends early thus leaves every step with at least its proportional share of rounds.
 func (s *step) isDue(set, plannedSets int) bool {
 	return s.roundsStarted*plannedSets < s.Rounds*set
 }
@@ -79,7 +79,9 @@ func (r *session) confirmFailure(ctx context.Context) bool {
 	}
 }
 
-// repeatUndecided gives further rounds to the steps that Runner.Undecided names, until none of them can run.
+// repeatUndecided runs extra rounds for the steps whose results are not yet conclusive. It asks
+// Runner.Undecided for those steps, gives each one round, and repeats until no round runs: because no step is
+// undecided, or because those steps are stopped, the run is halted or time has run out.
 func (r *session) repeatUndecided(ctx context.Context) {
 	if r.Undecided == nil {
 		return
@@ -88,7 +90,7 @@ func (r *session) repeatUndecided(ctx context.Context) {
 		undecided := r.Undecided(r.recording())
 		ranAny := false
 		for _, s := range r.steps {
-			if s.Rounds == 0 || !slices.Contains(undecided, s.Name) {
+			if s.IsCanary() || !slices.Contains(undecided, s.Name) {
 				continue
 			}
 			if r.round(ctx, s) {

@@ -102,7 +102,7 @@ func (r *session) checkMemorySpace(t *target) error {
 	total := need.Bytes + t.reserve
 	requirement := fmt.Sprintf("the test cluster needs up to %s there for %d servers",
 		formatSize(t.need.Bytes+t.reserve), peerServers)
-	if need != t.need {
+	if sharesFileSystem := need != t.need; sharesFileSystem {
 		requirement += fmt.Sprintf(" (%s including this run's other data on that file system)", formatSize(total))
 	}
 	switch {
@@ -127,7 +127,8 @@ func (r *session) checkThinPools() error {
 			r.warn("the thin pool of %s is overcommitted: it has %s for %s of volumes",
 				t, formatSize(pool.SizeBytes), formatSize(pool.ProvisionedBytes))
 		}
-		if pool == nil || pool.FreeBytes != nil {
+		freeSpaceUnknown := pool != nil && pool.FreeBytes == nil
+		if !freeSpaceUnknown {
 			continue
 		}
 		bytes := r.thinPoolAllocation(t)

@@ -22,6 +22,13 @@ type Step struct {
 	Shrink bool
 }
 
+// IsCanary reports whether s is the canary, which has no rounds of its own. It makes small synced writes
+// during the rounds of the other steps, to detect stalls that their probes do not measure.
+func (s Step) IsCanary() bool {
+	_, is := s.Probe.(*probes.Canary)
+	return is
+}
+
 // Describe returns what a result file records about s.
 func (s Step) Describe() results.Step {
 	info := s.Probe.Info()
@@ -83,15 +90,10 @@ func newSteps(steps []Step) (all []*step) {
 
 func (s *step) runsCluster() bool { return s.Probe.Info().RunsCluster() }
 
-func (s *step) isCanary() bool {
-	_, is := s.Probe.(*probes.Canary)
-	return is
-}
-
 // canary returns the step that runs alongside the rounds of all others, or nil.
 func (r *session) canary() *step {
 	for _, s := range r.steps {
-		if s.isCanary() {
+		if s.IsCanary() {
 			return s
 		}
 	}

@@ -43,7 +43,7 @@ func (r *session) startSupervisor(ctx context.Context, t *target) error {
 	if err != nil {
 		return err
 	}
-	endWatch := r.watchWaits(t, p, false)
+	endWatch := r.watchWaits(t, p, allWaits)
 	locked, err := r.awaitLock(ctx, p)
 	endWatch("while the scratch directory was created")
 	if err != nil {
@@ -69,7 +69,7 @@ func (r *session) supervisorInput(t *target) supervisorInput {
 		},
 	}
 	if r.guardsLiveData(t) {
-		in.Canary = true
+		in.TimeFsync = true
 		in.Interval = livePollInterval
 	}
 	return in
@@ -96,8 +96,8 @@ func (r *session) awaitLock(ctx context.Context, p *worker.Process[supervisorEve
 	return nil, worker.RestoreUsage(err)
 }
 
-// watchAll runs watch for every target in the background. The channel receives a value once the
-// baseline of live data is known.
+// watchAll runs watch for every target in the background. With AllowLive, the channel receives a value once
+// the baseline is known: the volume's fsync latency without this run's load.
 func (r *session) watchAll(cancel context.CancelCauseFunc) <-chan struct{} {
 	baseline := make(chan struct{}, 1)
 	for _, t := range r.targets {
@@ -124,7 +124,7 @@ func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan
 	var live liveGuard
 	for m := range t.supervisor.Messages {
 		free := m.Event.Free
-		hadBaseline := live.baseline > 0
+		hadBaseline := live.hasBaseline()
 		switch {
 		case m.Err != nil:
 			cancel(m.Err)
@@ -138,7 +138,7 @@ func (r *session) watch(t *target, cancel context.CancelCauseFunc, baseline chan
 			cancel(fmt.Errorf("%w: median %.1f ms, baseline %.1f ms",
 				errLiveImpact, live.median()*1e3, live.baseline*1e3))
 		}
-		if !hadBaseline && live.baseline > 0 {
+		if !hadBaseline && live.hasBaseline() {
 			baseline <- struct{}{}
 		}
 	}
@@ -154,11 +154,11 @@ func (r *session) close(interrupted bool) {
 	errs := make([]error, len(r.targets))
 	endWatch := make([]func(when string) bool, len(r.targets))
 	for i, t := range r.targets {
-		if t.supervisor == nil {
+		if t.supervisor == nil { // no scratch directory was locked
 			continue
 		}
 		if r.halted == nil {
-			endWatch[i] = r.watchWaits(t, t.supervisor, false)
+			endWatch[i] = r.watchWaits(t, t.supervisor, allWaits)
 		}
 		wg.Go(func() { errs[i] = t.finishSupervisor(timeout) })
 	}
@@ -202,7 +202,7 @@ func (t *target) finishSupervisor(timeout time.Duration) error {
 // checkCleanupHang records an incident if t's supervisor is blocked by a hung volume, rather than a slow one.
 func (r *session) checkCleanupHang(t *target) {
 	if hang := awaitWorker(context.Background(), t, t.supervisor); isStall(hang) {
-		r.addIncident(results.Stalled, "", 0, fmt.Errorf("removing the scratch directory: %w", hang))
+		r.addIncidentOutsideRounds(results.Stalled, fmt.Errorf("removing the scratch directory: %w", hang))
 	}
 }
 
@@ -220,12 +220,12 @@ func (r *session) warnOfRemains(t *target, err error) {
 
 // supervisorInput is the input of supervisorTask.
 type supervisorInput struct {
-	Dir      volume.DirRef
-	Marker   volume.Marker
-	Interval time.Duration // longest time between polls
-	Canary   bool          // time an fsync at each poll
-	Reserve  int64         // bytes that stay free
-	Shared   bool          // other runs may be alive in Dir
+	Dir       volume.DirRef
+	Marker    volume.Marker
+	Interval  time.Duration // longest time between polls
+	TimeFsync bool          // time an fsync at each poll
+	Reserve   int64         // bytes that stay free
+	Shared    bool          // other runs may be alive in Dir
 }
 
 // supervisorEvent is a message from a supervisor. Locked is set in the first, and the other fields
@@ -233,7 +233,7 @@ type supervisorInput struct {
 type supervisorEvent struct {
 	Locked *lockedScratch
 	Free   *system.Free
-	Fsync  float64 // the canary's latency in seconds
+	Fsync  float64 // latency in seconds; 0 without TimeFsync
 }
 
 // lockedScratch describes the scratch directory that a supervisor has created and locked.
@@ -263,7 +263,8 @@ func supervise(ctx context.Context, in supervisorInput, out worker.Out[superviso
 	return removeOwnScratch(scratch)
 }
 
-// poll reports the lock, and then the free space and the canary's latency until ctx ends.
+// poll sends the locked scratch directory as the first event. Until ctx ends, it then sends the free space
+// and, with in.TimeFsync, the latency of a small synced write.
 func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out worker.Out[supervisorEvent]) error {
 	if err := scratch.Chdir(); err != nil {
 		return err
@@ -283,7 +284,7 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 			return err
 		}
 		event := supervisorEvent{Free: &free}
-		if in.Canary {
+		if in.TimeFsync {
 			fsync, err := probes.WriteDurably(canaryFile, probes.SmallWrite)
 			if err != nil {
 				return err
@@ -314,9 +315,9 @@ func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, e
 const maxFillRate = 4e9
 
 // nextPoll returns the delay until the next poll, which shrinks as free space nears the reserve.
-// With a canary the interval is fixed, because each poll also times an fsync.
+// With TimeFsync the interval is fixed, because each poll also writes to the volume.
 func (in supervisorInput) nextPoll(free int64) time.Duration {
-	if in.Canary {
+	if in.TimeFsync {
 		return in.Interval
 	}
 	untilReserve := time.Duration(float64(free-in.Reserve) / maxFillRate * float64(time.Second))

@@ -41,13 +41,16 @@ type target struct {
 // primary returns the volume under test.
 func (r *session) primary() *target { return r.targets[0] }
 
-// memory returns the memory directory, or nil if no step runs a cluster.
-func (r *session) memory() *target {
+// memoryTarget returns the memory directory, or nil if no step runs a cluster.
+func (r *session) memoryTarget() *target {
 	if len(r.targets) == 1 {
 		return nil
 	}
 	return r.targets[1]
 }
+
+// inspected reports whether a worker has described t.
+func (t *target) inspected() bool { return t.Facts.Path != "" }
 
 // String names the target in messages.
 func (t *target) String() string {
@@ -70,7 +73,7 @@ func (e stalledError) Unwrap() error { return e.error }
 // unless CPU contention explains it. A hung memory directory is an ordinary error.
 func (r *session) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
-		sampler := sampling.StartSampler("")
+		sampler := startCPUSampler()
 		err := do(t)
 		err = discountCPUWait(err, sampler.Stop().CPULost())
 		switch {
@@ -108,7 +111,7 @@ func (r *session) inspect(ctx context.Context, t *target) error {
 		err = fmt.Errorf("%s: %w (choose another with --memory-dir)", t, err)
 	}
 	if err == nil && t.FirstCreate >= longWait && t.role != roleMemory {
-		r.addIncident(results.SlowOperation, "", 0,
+		r.addIncidentOutsideRounds(results.SlowOperation,
 			fmt.Errorf("creating the first file on %s took %.1f s", t, t.FirstCreate.Seconds()))
 	}
 	r.describeTargets()
@@ -119,7 +122,7 @@ func (r *session) inspect(ctx context.Context, t *target) error {
 func (r *session) describeTargets() {
 	v := &r.result.Volume
 	*v = r.primary().Facts
-	if v.Path == "" { // the volume did not respond, so only the mount table is safe to read
+	if !r.primary().inspected() { // the volume did not respond, so only the mount table is safe to read
 		*v, _ = volume.InspectMountTable(r.Dir)
 		v.Path = cmp.Or(v.Path, r.Dir)
 		v.Unresponsive = true
@@ -134,9 +137,9 @@ func (r *session) describeTargets() {
 		}
 	}
 	r.result.LiveData = len(r.primary().LiveStores.Stores) > 0
-	if memory := r.memory(); memory != nil {
+	if memory := r.memoryTarget(); memory != nil {
 		r.result.TestCluster = &results.TestCluster{Server: r.Server.Version}
-		if memory.Facts.Path != "" { // it has been inspected
+		if memory.inspected() {
 			r.result.TestCluster.Peers = &memory.Facts
 		}
 	}
