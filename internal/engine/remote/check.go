@@ -63,7 +63,8 @@ type incident struct {
 // check holds the state of one run against a cluster.
 type check struct {
 	req engine.Request
-	// maxFootprint limits the bytes that the run stores on one server; 0 is DefaultFootprint.
+	// maxFootprint limits the run's footprint, which is the bytes that it stores on one server. It is 0 without
+	// --max-footprint; DefaultFootprint then applies.
 	maxFootprint units.Size
 	login        monitor.Login
 	run          *results.Run
@@ -171,7 +172,7 @@ func (c *check) recordStop(ctx context.Context, cause error) error {
 	var stop incident
 	switch {
 	case cause == nil:
-	case ctx.Err() != nil && c.run.Cluster.Seconds > 0:
+	case ctx.Err() != nil && c.hasMeasured():
 		c.addIncident(results.Interrupted, errors.New("the load had not ended"))
 	case errors.Is(cause, errFailFast):
 		c.run.Notes = append(c.run.Notes, cause.Error())
@@ -185,11 +186,15 @@ func (c *check) recordStop(ctx context.Context, cause error) error {
 	return nil
 }
 
+// hasMeasured reports whether the load ran beyond its warm-up. It is false until the load has ended.
+func (c *check) hasMeasured() bool { return c.run.Cluster.Seconds > 0 }
+
 func (c *check) addIncident(kind results.IncidentKind, err error) {
 	c.run.Incidents = append(c.run.Incidents, results.Incident{Kind: kind, At: time.Now().UTC(), Detail: err.Error()})
 }
 
-// measuredDuration returns the length of the load after its warm-up. By default, it covers one periodic sync.
+// measuredDuration returns the length of the load after its warm-up. By default, that is the server's sync
+// interval plus one round, so that the load covers one periodic sync.
 func measuredDuration(req engine.Request) time.Duration {
 	switch {
 	case req.Duration > 0:

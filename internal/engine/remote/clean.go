@@ -37,7 +37,7 @@ func Clean(ctx context.Context, login monitor.Login) (removed, active []string, 
 		return nil, nil, err
 	}
 	for token, names := range streams {
-		if after[token] == before[token] {
+		if idle := after[token] == before[token]; idle {
 			removed = append(removed, names...)
 		} else {
 			active = append(active, names...)
@@ -67,7 +67,7 @@ func listRuns(
 		suffix, named := strings.CutPrefix(info.Config.Name, namePrefix+token+"-")
 		if named && slices.Equal(info.Config.Subjects, []string{subjectOf(token) + "." + suffix + ".>"}) {
 			streams[token] = append(streams[token], info.Config.Name)
-			activity[token] += 1 + info.State.LastSeq
+			activity[token] += 1 + info.State.LastSeq // a new stream counts, as does a new message
 		}
 	}
 	err = cmp.Or(context.Cause(ctx), err, list.Err())

@@ -54,7 +54,7 @@ func (g *group) seedBytes(seconds float64) float64 {
 	return float64(g.Count) * bytes
 }
 
-// seedStreams gives each stream with gets its first message.
+// seedStreams seeds each stream that has gets: it stores a first message, so that the gets find one.
 func (c *check) seedStreams(ctx context.Context) error {
 	seeding, ctx := errgroup.WithContext(ctx)
 	seeding.SetLimit(c.consumers.Concurrency)
@@ -115,7 +115,7 @@ func (c *check) get(g *group, n int64, due time.Time) {
 	} else if err != nil {
 		outcome = &g.gets.failed
 	}
-	if !due.Before(c.rounds.start) {
+	if c.rounds.isAfterWarmup(due) {
 		outcome.Add(1)
 	}
 	g.gets.latency.add(&c.rounds, due, time.Since(due), err)

@@ -63,7 +63,7 @@ func (c *check) measure(ctx context.Context) error {
 		}
 	}
 	err := loads.Wait()
-	if !c.rounds.start.IsZero() {
+	if loadStarted := !c.rounds.start.IsZero(); loadStarted {
 		sinceWarmup := max(0, time.Since(c.rounds.start))
 		c.run.Cluster.Seconds = min(sinceWarmup, c.duration).Seconds()
 	}

@@ -71,10 +71,11 @@ func (c *check) preflight(ctx context.Context) error {
 	// In a supercluster, a stream that does not fit would otherwise go to another cluster.
 	enabled, _ := nc.ConnectedServerJetStream()
 	usesLocalJetStream := enabled && jsload.APIPrefix(c.js) == jetstream.DefaultAPIPrefix
-	if usesLocalJetStream && nc.ConnectedClusterName() != "" {
+	clustered := nc.ConnectedClusterName() != ""
+	if usesLocalJetStream && clustered {
 		c.placement = &jetstream.Placement{Cluster: nc.ConnectedClusterName()}
 	}
-	return c.fitAccount(info, nc.ConnectedClusterName() != "")
+	return c.fitAccount(info, clustered)
 }
 
 // checkPermissions returns an error unless the user may list and delete streams, delete and ack messages, and
@@ -92,7 +93,8 @@ func (c *check) checkPermissions() error {
 		"$JS.ACK." + name + ".consumer-0.1.1.1.1.0",
 	}
 	for _, s := range c.layout.Streams {
-		if s.Position == 0 && s.Group.GetRate > 0 {
+		firstOfGroup := s.Position == 0
+		if firstOfGroup && s.Group.GetRate > 0 {
 			subjects = append(subjects, s.GetSubject(c.js, s.Subject(0)))
 		}
 	}

@@ -128,7 +128,8 @@ func addProfileThresholds(run *results.Run, p *profiles.Profile) {
 		if t.Inherited || !t.When.Holds(p.Workload) || slices.ContainsFunc(run.Thresholds, same) {
 			continue
 		}
-		if run.StepOf(t.Metric).Name == "" {
+		measured := run.StepOf(t.Metric).Name != ""
+		if !measured {
 			unmeasured = append(unmeasured, t.ID())
 			continue
 		}
@@ -145,7 +146,7 @@ func addProfileThresholds(run *results.Run, p *profiles.Profile) {
 
 // record adds the measurements to the run, unless the load ended during its warm-up.
 func (c *check) record() {
-	if c.run.Cluster.Seconds == 0 {
+	if !c.hasMeasured() {
 		return
 	}
 	totalsRound := measure.Round{Step: stepTotals, Start: c.rounds.start.UTC(), Elapsed: c.run.Cluster.Seconds}

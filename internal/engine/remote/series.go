@@ -29,6 +29,8 @@ func newSchedule(begin time.Time, warmup, duration time.Duration) schedule {
 
 func (s *schedule) startOf(round int) time.Time { return s.start.Add(time.Duration(round) * s.length) }
 
+func (s *schedule) isAfterWarmup(t time.Time) bool { return !t.Before(s.start) }
+
 // series holds the latencies of one metric, by the round in which the operations were due. The methods
 // add, addUnsent and take are safe for concurrent use.
 type series struct {
@@ -117,8 +119,8 @@ type totals struct {
 	disconnected time.Duration // only check.supervise writes this
 }
 
-// requests tracks the publishes or the gets of all groups, for check.supervise, which ends a lap every
-// second. Its methods are safe for concurrent use.
+// requests tracks the publishes or the gets of all groups. A lap is the time between two readings by
+// check.supervise, which is one second. Its methods are safe for concurrent use.
 type requests struct {
 	mu      sync.Mutex
 	err     error         // the first error after the warm-up
@@ -133,7 +135,7 @@ func (r *requests) add(rounds *schedule, due time.Time, err error) {
 	defer r.mu.Unlock()
 	r.count++
 	r.latency += time.Since(due)
-	if !due.Before(rounds.start) {
+	if rounds.isAfterWarmup(due) {
 		r.err = cmp.Or(r.err, err)
 	}
 }

@@ -40,7 +40,8 @@ type server struct {
 	silence  time.Duration // the longest time for which it was not seen
 }
 
-// stream is a stream of the run.
+// stream is a stream of the run: one of the workload, or a probe stream. A probe stream is a small stream that
+// one server leads, so that requests to it measure that server.
 type stream struct {
 	jetstream.Stream
 	name    string
@@ -51,6 +52,8 @@ type stream struct {
 	// healthy. It is guarded by check.mu.
 	degradedSince time.Time
 }
+
+func (s *stream) isProbe() bool { return s.group == nil }
 
 // peers returns the sorted names of the servers that have a replica of a stream, including its leader.
 func (c *check) peers(info *jetstream.StreamInfo) (names []string) {

@@ -128,7 +128,7 @@ func (c *check) checkApplied(requested, applied jetstream.StreamConfig) error {
 // max_payload than the connected server, and would close the leaf connection for each message of the load.
 func (c *check) tryMessageSize() error {
 	nc := c.js.Conn()
-	m := misaddressed(c.subject + ".0.setup")
+	m := misaddressed(c.setupSubject())
 	if _, err := nc.RequestMsg(m, accountTimeout); err != nil {
 		return nil // the size is not the cause, and the load will show what is
 	}
@@ -141,11 +141,14 @@ func (c *check) tryMessageSize() error {
 	return nil
 }
 
-// heartbeat publishes to a subject of the first stream that no consumer reads, until ctx is done. It shows
-// Clean that the setup is running.
+// setupSubject returns a subject of the first stream that no consumer reads.
+func (c *check) setupSubject() string { return c.subject + ".0.setup" }
+
+// heartbeat publishes twice per probeInterval until ctx is done, so that Clean does not mistake a check that
+// is still being set up for a killed one.
 func (c *check) heartbeat(ctx context.Context) {
 	for range ticks(ctx, probeInterval/2) {
-		_ = c.js.Conn().Publish(c.subject+".0.setup", nil) // the next one may succeed
+		_ = c.js.Conn().Publish(c.setupSubject(), nil) // the next one may succeed
 	}
 }
 
@@ -154,7 +157,7 @@ func (c *check) heartbeat(ctx context.Context) {
 // streams also reveal servers without a replica of the workload.
 func (c *check) createProbes(ctx context.Context) error {
 	replicas := max(c.maxReplicas(), testcluster.Size) // a single replica could not be moved
-	if c.run.Cluster.Name == "" {
+	if singleServer := c.run.Cluster.Name == ""; singleServer {
 		replicas = 1
 	}
 	// The account or the cluster may be too small for that many replicas. refusal is then the error, and the

@@ -75,7 +75,7 @@ func (c *check) fitAccount(info *jetstream.AccountInfo, clustered bool) error {
 	}
 	c.reserve = reserveFactor * allowed.bytes
 	if footprint := c.fitFootprint(allowed.bytes); footprint > allowed.bytes {
-		mib := footprint>>20 + 1
+		mib := footprint>>20 + 1 // rounded up
 		return cmderr.Usagef("the workload needs a footprint of %d MiB on each server, and %s allows %s: "+
 			"raise it, or lower --rate, --streams or --duration",
 			mib, allowed.source, units.Size(allowed.bytes).Human())
@@ -106,7 +106,8 @@ func (c *check) checkMaxStreams(tier jetstream.Tier, existing int) error {
 	needed := len(c.layout.Streams) + c.maxReplicas()
 	spare := min(needed, existing)
 	free := tier.Limits.MaxStreams - tier.Streams
-	if tier.Limits.MaxStreams > 0 && free < needed+spare {
+	limited := tier.Limits.MaxStreams > 0
+	if limited && free < needed+spare {
 		return fmt.Errorf("the account's max_streams allows %d more streams: the check needs %d, "+
 			"and leaves some for an account in use", free, needed)
 	}
@@ -119,10 +120,14 @@ func (a allowance) within(tier jetstream.Tier, copies int64) allowance {
 	used := max(int64(tier.Store), int64(tier.ReservedStore)*copies)
 	free := (limits.MaxStore - used) / copies
 	// The free storage must hold the run's streams and, at the same time, the reservation of a new stream.
-	if bytes := free / (reserveFactor + 1); limits.MaxStore >= 0 && bytes < a.bytes {
+	hasStoreLimit := limits.MaxStore >= 0
+	if bytes := free / (reserveFactor + 1); hasStoreLimit && bytes < a.bytes {
 		a = allowance{max(0, bytes), "the account's max_file"}
 	}
-	if bytes := limits.StoreMaxStreamBytes / reserveFactor; limits.StoreMaxStreamBytes > 0 && bytes < a.bytes {
+
+	// A single stream must be able to make that reservation.
+	hasStreamLimit := limits.StoreMaxStreamBytes > 0
+	if bytes := limits.StoreMaxStreamBytes / reserveFactor; hasStreamLimit && bytes < a.bytes {
 		a = allowance{bytes, "the account's disk_max_stream_bytes"}
 	}
 	return a

@@ -83,7 +83,8 @@ func (c *check) createStream(ctx context.Context, config jetstream.StreamConfig)
 		return nil, err
 	}
 	singleServer := s.CachedInfo().Cluster == nil
-	if singleServer && c.maxFootprint == 0 {
+	footprintGiven := c.maxFootprint != 0
+	if singleServer && !footprintGiven {
 		return nil, cmderr.Usagef("a single server grants reservations whatever it already stores: "+
 			"if %s are free on its volume and below its max_file_store, confirm with --max-footprint %v",
 			(reserveFactor * DefaultFootprint).Human(), DefaultFootprint)

@@ -122,7 +122,7 @@ func (c *check) probeFsync(s *server) {
 	if err != nil {
 		return
 	}
-	if ack.Sequence%probesPerBlock == 1 {
+	if firstOfBlock := ack.Sequence%probesPerBlock == 1; firstOfBlock {
 		c.probeFsync(s) // keep this message, and probe with the next
 		return
 	}
@@ -130,7 +130,7 @@ func (c *check) probeFsync(s *server) {
 	erase := time.Since(start) - write
 	s.erase.add(&c.rounds, start, erase, err)
 	s.fsync.add(&c.rounds, start, max(0, erase-write), err)
-	if ack.Sequence%probesPerBlock == 0 {
+	if lastOfBlock := ack.Sequence%probesPerBlock == 0; lastOfBlock {
 		kept := ack.Sequence - (probesPerBlock - 1)
 		_ = s.probe.DeleteMsg(ctx, kept) // if this fails, the message expires
 	}
@@ -162,7 +162,8 @@ func (c *check) observeGroup(s *stream, group *jetstream.ClusterInfo, previous *
 	if s.degradedSince.IsZero() { // until the poll shows otherwise
 		s.degradedSince = now
 	}
-	if group == nil || c.servers[group.Leader] == nil {
+	hasKnownLeader := group != nil && c.servers[group.Leader] != nil
+	if !hasKnownLeader {
 		return previous
 	}
 	if !slices.ContainsFunc(group.Replicas, s.isBehind) {
@@ -171,7 +172,7 @@ func (c *check) observeGroup(s *stream, group *jetstream.ClusterInfo, previous *
 
 	leader := c.servers[group.Leader]
 	changed := previous != nil && previous != leader
-	if changed && s.group != nil {
+	if changed && !s.isProbe() {
 		s.group.leadersLost++
 	}
 	s.leader.Store(leader)
@@ -193,7 +194,7 @@ func (s *server) observeFollowing(followed *stream, report *jetstream.PeerInfo, 
 		s.lastSeen = answered
 	}
 	s.silence = max(s.silence, now.Sub(s.lastSeen))
-	if followed.group != nil {
+	if !followed.isProbe() {
 		s.lag = append(s.lag, followed.lagSeconds(report))
 	}
 }
@@ -203,7 +204,7 @@ func (s *server) observeFollowing(followed *stream, report *jetstream.PeerInfo, 
 func (s *stream) lagSeconds(p *jetstream.PeerInfo) float64 {
 	const minEntryRate = 10
 	rate := 0.0
-	if s.group != nil {
+	if !s.isProbe() {
 		rate = s.group.PublishRate() / float64(s.group.Count)
 	}
 	return float64(p.Lag) / max(rate, minEntryRate)
@@ -211,5 +212,6 @@ func (s *stream) lagSeconds(p *jetstream.PeerInfo) float64 {
 
 // isBehind reports whether a follower has missed two heartbeats, or lacks over a second of messages.
 func (s *stream) isBehind(p *jetstream.PeerInfo) bool {
-	return p.Active > 2*time.Second || s.lagSeconds(p) > 1
+	const heartbeatInterval = time.Second // hbIntervalDefault in nats-server's raft.go
+	return p.Active > 2*heartbeatInterval || s.lagSeconds(p) > 1
 }
