@@ -19,7 +19,8 @@ import (
 	"storebench/results"
 )
 
-// BenchRequest describes a benchmark. Each combination of the values that affect a probe is a cell.
+// BenchRequest describes a benchmark. A benchmark consists of cells: a cell is one probe with one combination
+// of the listed values that affect it, such as fsync at concurrency 8.
 type BenchRequest struct {
 	Probes []string // see BenchProbes; empty for the default ones
 	// Workload supplies the value of a setting whose list below is empty. Its server has been resolved; see
@@ -279,11 +280,12 @@ func (p benchProbe) steps(req BenchRequest, cells []results.Cell) ([]runner.Step
 // error if req.Duration is too short for them.
 func benchRoundLength(req BenchRequest, steps []runner.Step) (time.Duration, error) {
 	rounds := time.Duration(len(steps) * req.Rounds)
-	if req.Duration <= 0 {
+	durationGiven := req.Duration > 0
+	if !durationGiven {
 		length := max(defaultBenchTime/rounds, minDefaultRound)
 		return min(length, maxDefaultRound), nil
 	}
-	overhead, _ := runner.PlannedTime(steps)
+	overhead, _ := runner.PlannedTime(steps) // only setup and cleanup, since the rounds have no length yet
 	length := (scaled(req.Duration, measuredShare) - overhead) / rounds
 	if length < minRound {
 		shortest := scaled(overhead+rounds*minRound, 1/measuredShare)
@@ -320,8 +322,8 @@ func (p benchProbe) cells(req BenchRequest) []results.Cell {
 		size = probes.SmallWrite
 	case p.metric == metrics.LastChecksum:
 		cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)
-	case p.uses(InputWorkload) && len(w.Streams) > 1: // each group keeps its own size
-		size = 0
+	case p.uses(InputWorkload) && len(w.Streams) > 1:
+		size = 0 // withSettings then leaves each stream group its own size
 	}
 	cells := []results.Cell{{Step: p.name, Probe: p.name, Metric: p.metric}}
 	if p.uses(InputConcurrency) {
@@ -366,7 +368,7 @@ func vary[T comparable](
 	return varied
 }
 
-// withSettings returns w with the settings of a cell.
+// withSettings returns a copy of w with the settings of a cell. A zero setting keeps the value that w has.
 func withSettings(w workload.Workload, s results.Settings) workload.Workload {
 	w = w.Clone()
 	w.Server.Cipher = cmp.Or(s.Cipher, w.Server.Cipher)

@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/cmderr"
 	"storebench/internal/engine/runner"
+	"storebench/internal/metrics"
 	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/profiles"
@@ -66,7 +67,8 @@ func Check(ctx context.Context, req Request) (*results.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	run, err := c.run(ctx, req.FailFast && !req.Profile.Soak)
+	failFast := req.FailFast && !req.Profile.Soak
+	run, err := c.run(ctx, failFast)
 	if err == nil && req.Baseline != nil {
 		req.Baseline.Apply(run)
 	}
@@ -133,7 +135,8 @@ func (c *Prepared) addSteps(req Request) error {
 			c.Steps = append(c.Steps, step)
 		}
 	}
-	if !slices.ContainsFunc(c.Steps, func(s runner.Step) bool { return s.Rounds > 0 }) {
+	hasOwnRounds := func(s runner.Step) bool { return !s.IsCanary() }
+	if !slices.ContainsFunc(c.Steps, hasOwnRounds) {
 		return fmt.Errorf("no steps to run: the canary only watches the others, and --allow-live permits only " +
 			"fsync and a light workload")
 	}
@@ -150,17 +153,20 @@ func profileSteps(req Request) ([]profileStep, error) {
 	if err != nil {
 		return nil, err
 	}
+	allRequested := only == nil
+
 	var steps []profileStep
 	for i, name := range req.Profile.Steps {
 		kind, err := findStepKind(name)
 		if err != nil {
 			return nil, fmt.Errorf("profile %s: %w", req.Profile.Name, err)
 		}
-		if kind.only != nil && !kind.only(req.Profile.Workload) {
+		conditional := kind.appliesTo != nil
+		if conditional && !kind.appliesTo(req.Profile.Workload) {
 			continue
 		}
-		s := profileStep{Step: kind.step(req), extra: kind.only != nil}
-		requested := only == nil || slices.Contains(only, i)
+		s := profileStep{Step: kind.step(req), extra: conditional}
+		requested := allRequested || slices.Contains(only, i)
 		s.selected = requested && !slices.Contains(skip, i)
 		if s.selected && req.AllowLive { // beside live data, only a limited load is safe
 			s.selected = s.Probe.Info().RateLimited
@@ -214,7 +220,8 @@ const (
 // lengthTolerance is the relative change below which rounds keep their defined length.
 const lengthTolerance = 0.05
 
-// scaleFor returns the scale with which steps take the duration of the run.
+// scaleFor returns the factors for the number and the length of rounds that make steps last as long as the
+// run should: the user's duration, or else the profile's.
 func scaleFor(req Request, steps []runner.Step) roundScale {
 	duration := float64(cmp.Or(req.Duration, time.Duration(req.Profile.Duration)))
 	total, measuring := runner.PlannedTime(steps)
@@ -254,7 +261,7 @@ func scaled(d time.Duration, factor float64) time.Duration {
 // a metric that no step measures is an error, unless the profile has only inherited it.
 func (c *Prepared) addThresholds(req Request) error {
 	for _, t := range req.Profile.Thresholds {
-		measured := c.Run.StepOf(t.Metric).Name != ""
+		measured := c.hasStepFor(t.Metric)
 		unsupported := unsupportedReason(t, req.Server)
 		switch {
 		case !t.When.Holds(c.Run.Workload), !measured && t.Inherited: // it does not apply
@@ -275,6 +282,9 @@ func (c *Prepared) addThresholds(req Request) error {
 	}
 	return c.Run.Override(req.Thresholds...)
 }
+
+// hasStepFor reports whether one of the check's steps, even a skipped one, measures m.
+func (c *Prepared) hasStepFor(m metrics.Metric) bool { return c.Run.StepOf(m).Name != "" }
 
 // MinVolumeSize returns the bytes of the smallest new volume on which the check can run.
 func (c *Prepared) MinVolumeSize() (float64, error) {

@@ -34,9 +34,9 @@ const (
 	predictedTrials = 3
 )
 
-// Plan checks the workload of req, and then runs trials with multiples of it. compareSync adds a trial with
-// the other sync mode. req.Duration is the time of the whole plan. An error means that the check
-// has no result.
+// Plan checks the workload of req, and then runs trials to find the highest load that the volume sustains. A
+// trial is a shortened check of a multiple of the workload. compareSync adds a trial with the other sync mode.
+// req.Duration is the time of the whole plan. An error means that the check has no result.
 func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, error) {
 	if req.Profile.Soak {
 		return nil, cmderr.Usagef("profile %s is a soak test: choose another --profile for plan", req.Profile.Name)
@@ -58,7 +58,8 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 		pendingTime: 2 * time.Duration(check.Run.Profile.Duration),
 	}
 	check.Runner.Observe = p.observer("")
-	run, err := check.run(ctx, false)
+	const failFast = false
+	run, err := check.run(ctx, failFast)
 	if err != nil {
 		return nil, err
 	}
@@ -84,14 +85,17 @@ type planner struct {
 func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 	check := &p.plan.Check
 	verdict, limits := capacity.OfPlan(&p.plan) // so far, its only trial is the check
-	complete := verdict.Demand != nil && len(check.SkippedSteps()) == 0
-	if limits.Blocker != nil || !complete || check.HasIncident(endingIncidents...) {
+	workloadMeasured := verdict.Demand != nil
+	complete := workloadMeasured && len(check.SkippedSteps()) == 0
+	noLoadCanPass := limits.Blocker != nil
+	if noLoadCanPass || !complete || check.HasIncident(endingIncidents...) {
 		return
 	}
-	p.withCluster = slices.ContainsFunc(limits.Trials[0].Problems, func(f evaluate.Finding) bool {
-		return check.StepOf(f.Metric()).Measures(metrics.PublishAck)
-	})
-	p.plan.Unfinished = !p.search(ctx, limits.Trials)
+	fromClusterStep := func(f evaluate.Finding) bool { return check.StepOf(f.Metric()).Measures(metrics.PublishAck) }
+	p.withCluster = slices.ContainsFunc(limits.Trials[0].Problems, fromClusterStep)
+
+	finished := p.search(ctx, limits.Trials)
+	p.plan.Unfinished = !finished
 	if compareSync {
 		p.compareSync(ctx)
 	}
@@ -100,6 +104,9 @@ func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 // endingIncidents are the incidents after which no trial may run. Any other kind may be the effect of an
 // overload.
 var endingIncidents = []results.IncidentKind{results.Stalled, results.VolumeError, results.Full, results.Interrupted}
+
+// hasEnded reports whether a trial had one of the endingIncidents. The plan records no other incidents.
+func (p *planner) hasEnded() bool { return len(p.plan.Incidents) > 0 }
 
 // If a check fails or is inconclusive while it uses less than mostlyUnused of the volume, a single
 // disturbance may be the cause. The search then first tries retryLevel, so that it is not kept below the
@@ -113,7 +120,8 @@ const (
 // of the check. It reports false if it had to stop because a trial did not finish.
 func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished bool) {
 	w := p.plan.Check.Workload
-	topLevel := highestLevel(func(factor float64) bool { return p.shortage(w.Scaled(factor)) == "" })
+	fitsMachine := func(factor float64) bool { return p.shortage(w.Scaled(factor)) == "" }
+	topLevel := highestLevel(fitsMachine)
 	p.plan.MachineLimit = p.shortage(w.Scaled(factorAt(topLevel + 1)))
 	tryLevel := func(level int) (finished bool) {
 		trial := p.try(ctx, w, factorAt(level))
@@ -132,9 +140,12 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 			return false
 		}
 	}
+	trialsAgree := func() bool { return capacity.Limits(trials).Contradiction == nil }
+	// Each pass looks for the load at which the verdict becomes miss or worse.
 	for _, miss := range []results.Status{results.Warn, results.Inconclusive} {
-		for n := 0; capacity.Limits(trials).Contradiction == nil; n++ {
-			level, more := nextLevel(trials, miss, topLevel, n < predictedTrials)
+		for n := 0; trialsAgree(); n++ {
+			predict := n < predictedTrials
+			level, more := nextLevel(trials, miss, topLevel, predict)
 			if !more {
 				break
 			}
@@ -151,7 +162,7 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 func (p *planner) compareSync(ctx context.Context) {
 	w := p.plan.Check.Workload
 	if w.Server.SyncAlways() {
-		w.Server.SyncInterval = 0
+		w.Server.SyncInterval = 0 // the server's default
 	} else {
 		w.Server.SyncInterval = workload.SyncAlways
 		if !w.WaitsForFsync() {
@@ -171,8 +182,10 @@ func (p *planner) shortage(w workload.Workload) measure.Resource {
 	limits := runner.Limits(&p.plan.Check.Recording, p.req.Reserve)
 	for _, s := range c.Steps {
 		s, _ = s.Fit(limits)
-		switch info := s.Probe.Info(); {
-		case info.Fraction > 0: // only a part of the workload would run
+		info := s.Probe.Info()
+		scaledDown := info.Fraction > 0 // only a part of the workload would run
+		switch {
+		case scaledDown:
 			return info.LimitedBy
 		case limits.Memory > 0 && info.TotalMemory(limits.ServersInMemory) > limits.Memory:
 			return measure.ResourceMemory
@@ -206,7 +219,8 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 		if isCluster && !needsCluster {
 			continue
 		}
-		if isCluster || described.Measures(metrics.Backlog) {
+		isWorkload := described.Measures(metrics.Backlog)
+		if isCluster || isWorkload {
 			shortest := min(s.Duration, minTrial)
 			s.Duration = max(shortest, scaled(s.Duration, trialShare))
 		}
@@ -215,7 +229,7 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 	}
 	c.Run.Thresholds = profiles.Override(c.Run.Thresholds, w.Rate(), p.req.Thresholds...)
 	c.Run.Thresholds = slices.DeleteFunc(c.Run.Thresholds, func(t profiles.Threshold) bool {
-		return c.Run.StepOf(t.Metric).Name == ""
+		return !c.hasStepFor(t.Metric)
 	})
 	return c, nil
 }
@@ -254,7 +268,7 @@ func reusableRounds(check *results.Run, step results.Step) (rounds measure.Round
 // try runs a trial at factor times w, until its first certain failure. It returns nil if the trial did not
 // finish, and records why. After an incident has ended the plan, it runs nothing and returns nil.
 func (p *planner) try(ctx context.Context, w workload.Workload, factor float64) *results.Trial {
-	if len(p.plan.Incidents) > 0 {
+	if p.hasEnded() {
 		return nil
 	}
 	w = w.Scaled(factor)
@@ -290,10 +304,10 @@ func (p *planner) trialName(w workload.Workload) string {
 	return name
 }
 
-// whyUnfinished returns the note for a trial whose result cannot be used, or "". A trial that has failed is
-// usable even if it also had an error or ran out of time.
+// whyUnfinished returns a note that explains why the result of a trial cannot be used, or "" if it can. Unless
+// an incident has ended the plan, a FAIL is usable even if the trial also had an error or ran out of time.
 func (p *planner) whyUnfinished(trial *results.Trial, name string) string {
-	if len(p.plan.Incidents) > 0 {
+	if p.hasEnded() {
 		return fmt.Sprintf("the run ended before the trial %s had finished", name)
 	}
 	if capacity.OfTrial(*trial).Status == results.Fail {
@@ -329,18 +343,20 @@ func (p *planner) runTrial(ctx context.Context, w workload.Workload, name string
 	c.Runner.SkipLiveSearch = true // the check has already looked for live data
 	c.Runner.Observe = p.observer(name)
 	c.Runner.Notes = nil
-	return c.run(ctx, true)
+	const failFast = true
+	return c.run(ctx, failFast)
 }
 
 // observer returns a function that reports the progress of one run as progress of the whole plan. trial is
 // the name of the trial, or "" for the check.
 func (p *planner) observer(trial string) func(runner.Progress) {
+	isTrial := trial != ""
 	return func(progress runner.Progress) {
-		if trial != "" && progress.Step != "" {
+		if isTrial && progress.Step != "" {
 			progress.Step += " " + trial
 		}
 		progress.Remaining = min(progress.Remaining+p.pendingTime, time.Until(p.deadline))
-		repeatsWarning := trial != "" && progress.Note != "" && slices.Contains(p.plan.Check.Notes, progress.Note)
+		repeatsWarning := isTrial && progress.Note != "" && slices.Contains(p.plan.Check.Notes, progress.Note)
 		if observe := p.req.Observe; observe != nil && !repeatsWarning {
 			observe(progress)
 		}

@@ -57,11 +57,12 @@ func nextLevel(trials []capacity.Trial, miss results.Status, top int, predict bo
 	}
 
 	predicted := predictedFactor(trials[len(trials)-1], miss)
+	hasPrediction := predicted > 0
 	refuted := above != nil && predicted >= above.Factor
 	switch {
-	case predict && predicted > 0 && !refuted:
+	case predict && hasPrediction && !refuted:
 		level = levelOf(predicted)
-	case below == nil:
+	case below == nil: // no load is known to be low enough
 		level = high - stepDown
 	default:
 		level = (low + high) / 2

@@ -43,7 +43,7 @@ func ResolveMemory(w *workload.Workload, host system.Host) {
 
 // hasFixedSemaphore reports whether the binary of the test cluster lacks max_concurrent_io.
 func hasFixedSemaphore(binary runner.Server) bool {
-	return binary.Program != "" && !natsfs.HasMaxConcurrentIO(binary.Version)
+	return !binary.IsEmbedded() && !natsfs.HasMaxConcurrentIO(binary.Version)
 }
 
 // clusterNotes returns the caveats about options of the test cluster that have no effect on steps.
@@ -53,7 +53,7 @@ func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) 
 		if r.MemoryDir != "" {
 			notes = append(notes, "--memory-dir is ignored: no selected step runs a cluster")
 		}
-		if r.Server.Program != "" {
+		if !r.Server.IsEmbedded() {
 			notes = append(notes, "no selected step runs a cluster, so --nats-server only sets the server version")
 		}
 	} else if hasFixedSemaphore(r.Server) {
@@ -69,7 +69,7 @@ func clusterNotes(r runner.Runner, server workload.Server, steps []runner.Step) 
 // unsupportedReason returns why a threshold cannot be evaluated with the binary of the test cluster, or "".
 // For example, a quiet log proves nothing about pauses shorter than those that the server logs.
 func unsupportedReason(t profiles.Threshold, binary runner.Server) string {
-	if binary.Program == "" { // the embedded server supports every threshold
+	if binary.IsEmbedded() { // the embedded server supports every threshold
 		return ""
 	}
 	m := t.Metric

@@ -18,14 +18,14 @@ import (
 // stepKind is a step that a profile can name.
 type stepKind struct {
 	name string
-	// full has the rounds of an ordinary profile, quick of a screening profile, and soak of one hour of a
-	// soak. quick and soak default to full.
+	// full has the rounds of an ordinary profile, quick those of a short one (see profiles.Screening), and soak
+	// those of one hour of a soak (see runner.Runner.Soak). quick and soak default to full.
 	full, quick, soak rounds
 	setup             time.Duration // see runner.Step
-	// only, if set, restricts the step to some workloads. The step's time then adds to the profile's
+	// appliesTo, if set, restricts the step to some workloads. The step's time then adds to the profile's
 	// duration.
-	only  func(workload.Workload) bool
-	probe func(Request) probes.Probe
+	appliesTo func(workload.Workload) bool
+	probe     func(Request) probes.Probe
 }
 
 // rounds is how often and how long a step measures, before that is scaled to the duration of the run.
@@ -86,7 +86,7 @@ var stepKinds = []stepKind{
 	{
 		// This replaces the cluster step in a profile that runs real servers only if messages wait for
 		// fsyncs.
-		name: "publish-rate", probe: clusterProbe, only: workload.Workload.WaitsForFsync,
+		name: "publish-rate", probe: clusterProbe, appliesTo: workload.Workload.WaitsForFsync,
 		full: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
 	// A catch-up runs to its end. Its stream is shrunk until the catch-up is expected to fit the round.
@@ -162,7 +162,8 @@ func fsyncProbe(req Request) probes.Probe {
 	return p
 }
 
-// lastChecksumProbe always encrypts: without a cipher, lastChecksum reads only 8 bytes.
+// lastChecksumProbe returns a probe that encrypts even if the workload does not: without a cipher,
+// lastChecksum reads only 8 bytes.
 func lastChecksumProbe(req Request) probes.Probe {
 	w := req.Profile.Workload
 	w.Server.Cipher = cmp.Or(w.Server.Cipher, workload.CipherChaCha)
@@ -180,7 +181,8 @@ func writeFullStateProbe(req Request) probes.Probe {
 // maxStallStreams limits the stores of the write-full-state-stall step.
 const maxStallStreams = 4
 
-// stallProbe does not encrypt, so that the state file is as small as in the outage that the step reproduces.
+// stallProbe returns the probe of the write-full-state-stall step. The probe does not encrypt, so that the
+// state file is as small as in the outage that the step reproduces.
 func stallProbe(req Request) probes.Probe {
 	w := req.Profile.Workload
 	stores := probes.Stores{Server: w.Server, Streams: min(w.StreamCount(), maxStallStreams), Size: stateMessageSize}
@@ -196,7 +198,8 @@ func startupProbe(req Request) probes.Probe {
 	return &probes.Startup{Workload: req.Profile.Workload.Clone()}
 }
 
-// clusterProbe keeps the streams small, because two of its servers store in memory.
+// clusterProbe returns a probe that runs the workload on three real servers. Its streams are kept small,
+// because two of the servers store in memory.
 func clusterProbe(req Request) probes.Probe {
 	return &probes.Cluster{Workload: req.Profile.Workload.Clone(), MaxStored: 32 << 20, Maintenance: true}
 }
