@@ -156,7 +156,9 @@ func (f *benchFlags) rejectIneffectiveFlags(cmd *cobra.Command) error {
 	}
 	for _, name := range givenFlags(cmd) {
 		inputs := inputsOfFlag(name)
-		if inputs != 0 && inputs&used == 0 {
+		dependsOnProbes := inputs != 0
+		affectsSelected := inputs&used != 0
+		if dependsOnProbes && !affectsSelected {
 			selected := cmp.Or(strings.Join(f.Probes, ", "), "the default probes")
 			affected := strings.Join(engine.ProbesWith(inputs), ",")
 			return usagef("--%s has no effect on %s; it applies to --probe %s", name, selected, affected)

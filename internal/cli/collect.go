@@ -113,7 +113,7 @@ func (f *collectFlags) saveAndRank(cmd *cobra.Command, found []results.LogResult
 	if err := errors.Join(append(errs, writeErr)...); err != nil {
 		return err
 	}
-	return statusExitError(*comparison.Status, false)
+	return statusExitError(*comparison.Status, failOnFail)
 }
 
 // saveRuns saves the intact runs in f.dir, and returns them and a candidate for each corrupt one. errs has an

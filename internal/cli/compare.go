@@ -75,7 +75,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	previousGCPercent := debug.SetGCPercent(lowMemoryGCPercent) // all runs stay in memory
 	defer debug.SetGCPercent(previousGCPercent)
-	if files.toRank != nil {
+	if isRanking := files.toRank != nil; isRanking {
 		return f.rankVolumes(cmd, files.toRank)
 	}
 	return f.compareSides(cmd, files.base, files.new)
@@ -93,7 +93,8 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, basePaths, newPaths []st
 		return err
 	}
 	groups := compare.Sides(baseRuns, newRuns)
-	comparison, err := f.newComparison(groups, groups[0].Name, nil)
+	base := groups[0]
+	comparison, err := f.newComparison(groups, base.Name, nil)
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func comparisonExitError(c *compare.Comparison) error {
 	if c.Status == nil {
 		return nil
 	}
-	return statusExitError(*c.Status, false)
+	return statusExitError(*c.Status, failOnFail)
 }
 
 // writeComparison writes c to every output, and returns the command's error; see finalError.

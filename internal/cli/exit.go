@@ -102,27 +102,29 @@ func verdictExitError(v evaluate.Verdict, failOn string) error {
 			"storebench: exit code 4, because --fail-on warn is set and a warn-level threshold is inconclusive")
 		return codeError(exitInconclusive)
 	}
-	return statusExitError(v.Status, false)
+	return statusExitError(v.Status, failOnFail)
 }
 
 // benchExitError returns the codeError of a benchmark, or nil for exit code 0. A benchmark has no verdict,
 // so only incidents and a lack of measurements count.
 func benchExitError(b *results.Bench) error {
+	nothingMeasured := len(b.Rounds) == 0
 	switch {
 	case b.HasIncident(results.Interrupted):
 		return codeError(exitInterrupted)
 	case b.HasIncident(results.Stalled, results.VolumeError):
 		return codeError(exitFail)
-	case b.HasIncident(results.ToolError, results.OutOfMemory, results.Full), len(b.Rounds) == 0:
+	case b.HasIncident(results.ToolError, results.OutOfMemory, results.Full), nothingMeasured:
 		return codeError(exitTool)
 	}
 	return nil
 }
 
-// statusExitError returns the codeError of a status, or nil for exit code 0.
-func statusExitError(s results.Status, warningsFail bool) error {
+// statusExitError returns the codeError of a status, or nil for exit code 0. A warning fails only if failOn is
+// failOnWarn.
+func statusExitError(s results.Status, failOn string) error {
 	switch {
-	case s == results.Fail, s == results.Warn && warningsFail:
+	case s == results.Fail, s == results.Warn && failOn == failOnWarn:
 		return codeError(exitFail)
 	case s == results.Inconclusive, s == results.Incomplete:
 		return codeError(exitInconclusive)

@@ -99,7 +99,9 @@ func writeCommands(w io.Writer, cmd *cobra.Command) {
 // list.
 func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 	if flags.Lookup(helpAllFlag) == nil {
-		rows := flagRows(flags, flagsOutside(flags, nil), false)
+		const brief = false
+		allNames := flagsOutside(flags, nil)
+		rows := flagRows(flags, allNames, brief)
 		writeSection(w, "Flags:", rows, flagColumn)
 		return
 	}

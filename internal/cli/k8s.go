@@ -212,7 +212,8 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 		return fmt.Errorf("--profile: %w", err)
 	}
 	flags.loadedProfile = profile
-	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, false)
+	const forCluster = false // a pod checks its own volume
+	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, forCluster)
 	if err != nil {
 		return asUsage(err)
 	}
@@ -247,7 +248,8 @@ func (f *jobFlags) setsLabel(key string) bool {
 // cluster can read a job.
 func (f *jobFlags) readProfile(ctx context.Context) (*profiles.Profile, error) {
 	p, err := loadProfile(ctx, f.Profile)
-	if err != nil || slices.Contains(profiles.Names(), f.Profile) {
+	isBuiltIn := slices.Contains(profiles.Names(), f.Profile)
+	if err != nil || isBuiltIn {
 		return p, err
 	}
 	f.ProfileText, err = p.YAML()

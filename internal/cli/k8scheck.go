@@ -244,7 +244,7 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}
-	return finalError(writeErr, statusExitError(*comparison.Status, f.out.failOn == failOnWarn))
+	return finalError(writeErr, statusExitError(*comparison.Status, f.out.failOn))
 }
 
 // printRetainedVolumes prints the hints about volumes that remain in the cluster, for when there is no report

@@ -229,7 +229,7 @@ func (o *outputs) writesFormat(format string) bool {
 // writeDiagnosis writes d to every output, and returns the exit error of status.
 func (o *outputs) writeDiagnosis(cmd *cobra.Command, d page.Document, status results.Status) error {
 	writeErr := o.write(cmd.Context(), cmd.OutOrStdout(), pageReport{d})
-	return finalError(writeErr, statusExitError(status, o.failOn == failOnWarn))
+	return finalError(writeErr, statusExitError(status, o.failOn))
 }
 
 // options returns the rendering options that the flags select.

@@ -102,7 +102,8 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 		return usagef("--requirements measures nothing: remove %s, "+
 			"or remove --requirements for a report on that volume", args[0])
 	}
-	req, err := f.request(cmd, false)
+	const forCluster = false
+	req, err := f.request(cmd, forCluster)
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return asUsage(err)
 	}
-	rateIsDiscovered := f.from.Locations != nil && f.groupValues["rate"] == ""
+	rateIsDiscovered := f.discovers() && !f.given("rate")
 	if rateIsDiscovered {
 		report.AssumeObservedLoad()
 	}

@@ -130,7 +130,7 @@ func writeUntilPowerLoss(ctx context.Context, task powercut.Task, log, stderr io
 	var lastLine powercut.Line
 	copyToLog := func(m worker.Message[powercut.Line]) {
 		lastLine = m.Event
-		if lastLine.Begin != nil {
+		if isFirstLine := lastLine.Begin != nil; isFirstLine {
 			printTestStart(stderr, task.Dir, lastLine)
 		}
 		if err := writeLogLine(log, lastLine); err != nil {
@@ -140,7 +140,7 @@ func writeUntilPowerLoss(ctx context.Context, task powercut.Task, log, stderr io
 	err = writer.Await(writing, worker.Timeouts{Idle: worker.IdleTimeout}, copyToLog)
 	writer.Stop(0)
 
-	if lastLine.Test == "" { // the test did not start
+	if testStarted := lastLine.Test != ""; !testStarted {
 		return worker.CommandError(ctx, err)
 	}
 	if logIsBroken := errors.As(err, new(logError)); !logIsBroken {
@@ -196,7 +196,7 @@ func writeLogLine(log io.Writer, line powercut.Line) error {
 	return nil
 }
 
-// sendPowercut runs in a worker and sends each acknowledgement.
+// sendPowercut runs in a worker. It writes to the volume, and sends a log line for each acknowledged write.
 func sendPowercut(ctx context.Context, task powercut.Task, out worker.Out[powercut.Line]) error {
 	worker.ExitOnCancel(ctx)
 	return powercut.Write(ctx, task, out.Send)

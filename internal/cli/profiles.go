@@ -116,14 +116,15 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.Source) 
 	}
 	originalID := p.ID()
 	originalWorkload := p.Workload.Clone()
-	extras, err := f.apply(cmd, &p.Workload, false)
+	const forCluster = false
+	extras, err := f.apply(cmd, &p.Workload, forCluster)
 	if err != nil {
 		return nil, err
 	}
 	if reflect.DeepEqual(p.Workload, originalWorkload) {
 		return source.Text, nil
 	}
-	if slices.Contains(profiles.Names(), p.Name) {
+	if isBuiltIn := slices.Contains(profiles.Names(), p.Name); isBuiltIn {
 		// A built-in name and version identify the original workload, so the result becomes a new profile
 		// that inherits the thresholds.
 		p.Extends = p.Name

@@ -224,7 +224,7 @@ func (s progressState) estimate() (long, short string) {
 //	workload  1,000 msg/s
 //	workload
 func (s progressState) line(width int) string {
-	if s.estimatedEnd.IsZero() {
+	if isStatusMessage := s.estimatedEnd.IsZero(); isStatusMessage {
 		return text.Snip(s.step, width, "…")
 	}
 	const (

@@ -142,7 +142,8 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 	if err := natsfs.CheckVersion(); err != nil {
 		return req, err
 	}
-	req, err = f.request(cmd, false)
+	const forCluster = false
+	req, err = f.request(cmd, forCluster)
 	if err != nil {
 		return req, err
 	}

@@ -38,7 +38,8 @@ func (f outputFile) isStdout() bool { return f.Path == "" }
 // stdoutDescriptor is the number of the file descriptor of stdout.
 const stdoutDescriptor = 1
 
-// resolveOutput checks that file can be written, and is none of the inputs. "" and "-" are stdout.
+// resolveOutput returns where an output named file goes, after checking that the file can be written and is
+// none of the inputs. The names "" and "-" are stdout.
 func resolveOutput(ctx context.Context, file string, inputs []string) (outputFile, error) {
 	if file == "" || file == "-" {
 		return outputFile{}, nil

@@ -145,6 +145,12 @@ type workloadFlags struct {
 	draft bool // the workload is printed for editing, so it may lack its rates
 }
 
+// given reports whether the named groupFlag was given.
+func (f *workloadFlags) given(name string) bool { return f.groupValues[name] != "" }
+
+// discovers reports whether --workload-from was given.
+func (f *workloadFlags) discovers() bool { return f.from.Locations != nil }
+
 // addGroupFlagsExcept adds groupFlags to cmd, except for the named ones.
 func (f *workloadFlags) addGroupFlagsExcept(cmd *cobra.Command, except ...string) {
 	f.groupValues = map[string]string{}
@@ -218,9 +224,8 @@ func (f *workloadFlags) apply(
 	}
 
 	// The streams.
-	discovers := f.from.Locations != nil
 	var found discover.Found
-	if discovers {
+	if f.discovers() {
 		found, err = f.discover(cmd)
 		if err != nil {
 			return extras, err
@@ -249,7 +254,7 @@ func (f *workloadFlags) apply(
 	}
 
 	w.Normalize()
-	if discovers {
+	if f.discovers() {
 		if err := f.checkComplete(*w, foundServer, forCluster); err != nil {
 			return extras, err
 		}
@@ -264,7 +269,7 @@ func (f *workloadFlags) resolveUnknownRates(found discover.Found, extras *worklo
 		return nil
 	}
 	switch {
-	case f.groupValues["rate"] != "":
+	case f.given("rate"):
 		extras.notes = append(extras.notes, "the unknown rate was set with --rate")
 	case f.draft:
 		extras.unknownRates = found.UnknownRates
@@ -274,8 +279,8 @@ func (f *workloadFlags) resolveUnknownRates(found discover.Found, extras *worklo
 	return nil
 }
 
-// checkConsistent returns a usage error if w is invalid. Each flag has been validated on its own, so that
-// means that settings contradict each other.
+// checkConsistent returns a usage error if the settings of w contradict each other. Each flag has already been
+// validated on its own.
 func (f *workloadFlags) checkConsistent(w *workload.Workload) error {
 	problems := w.Validate()
 	mustBeValid := w.Rate() > 0 || !f.draft // a draft without a rate is not yet a valid workload
@@ -318,8 +323,8 @@ func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload
 		}
 	}
 	// --keys alone makes a plain stream keep one value per key, like a KV bucket.
-	keysGiven := f.groupValues["keys"] != ""
-	historyGiven := f.groupValues["kind"] != "" ||
+	keysGiven := f.given("keys")
+	historyGiven := f.given("kind") ||
 		strings.Contains(f.groupValues["stream-config"], "max_msgs_per_subject")
 	if keysGiven && !historyGiven && g.Config.Kind() == workload.KindStream {
 		g.Config.MaxMsgsPerSubject = 1
@@ -431,7 +436,9 @@ func (f *workloadFlags) discover(cmd *cobra.Command) (discover.Found, error) {
 	if err != nil {
 		return discover.Found{}, f.from.WrapError(err)
 	}
-	if found.Version == "" && f.version == "" && f.semaphore == 0 {
+	versionKnown := found.Version != "" || f.version != ""
+	semaphoreGiven := f.semaphore != 0
+	if !versionKnown && !semaphoreGiven {
 		found.Notes = append(found.Notes, "the version is not reported, so "+natsfs.TestedVersion+
 			" is assumed: use --server-version")
 	}

@@ -75,7 +75,8 @@ func (s *Server) StartSoloGroup(
 	if err := s.bootstrapGroup(name, log, []string{s.ns.Node()}); err != nil {
 		return nil, errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Abandon())
 	}
-	node, err := s.startGroup(name, log, false)
+	const recovering = false
+	node, err := s.startGroup(name, log, recovering)
 	if err != nil {
 		return nil, err
 	}

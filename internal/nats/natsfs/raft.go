@@ -37,7 +37,8 @@ func (s *Server) CreateGroup(name string) error {
 	if err := errors.Join(bootstrapErr, voteErr); err != nil {
 		return errors.Join(fmt.Errorf("create Raft group %q: %w", name, err), log.Close())
 	}
-	node, err := s.startGroup(name, log, true)
+	const recovering = true
+	node, err := s.startGroup(name, log, recovering)
 	if err != nil {
 		return err
 	}
@@ -76,7 +77,8 @@ func (s *Server) StartGroup(name string) error {
 	if _, err := readPeerState(s.semaphore.sem, log.dir); err != nil {
 		return errors.Join(fmt.Errorf("start Raft group %q: %w", name, err), log.Close())
 	}
-	_, err = s.startGroup(name, log, true)
+	const recovering = true
+	_, err = s.startGroup(name, log, recovering)
 	return err
 }
 

@@ -99,11 +99,13 @@ func (r semaphoreRule) size(patch, cores int) (size int, note string) {
 // newestSize is like size for the newest patch, and notes whether older patches differ.
 func (r semaphoreRule) newestSize(minor, cores int) (size int, note string) {
 	size, note = r.size(newestPatch, cores)
+	becameFixed := r.fixedFrom > 0 && r.fixedFrom < neverPatch
+	becameByCores := r.byCoresFrom > 0
 	switch {
-	case r.fixedFrom > 0 && r.fixedFrom < neverPatch:
+	case becameFixed:
 		note = fmt.Sprintf("assuming the latest 2.%d patch release; before 2.%d.%d the size is %s",
 			minor, minor, r.fixedFrom, cpuRuleText)
-	case r.byCoresFrom > 0:
+	case becameByCores:
 		note += fmt.Sprintf("; assuming the latest 2.%d patch release; before 2.%d.%d the size is %d",
 			minor, minor, r.byCoresFrom, MinConcurrentIO)
 	}

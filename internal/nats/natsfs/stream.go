@@ -36,15 +36,15 @@ func (r Retention) policy() server.RetentionPolicy {
 // StreamBlockSize returns the block size in bytes that a server chooses for a stream with the
 // limits, retention and cipher of c (autoTuneFileStorageBlockSize in nats-server's stream.go).
 func StreamBlockSize(c StoreConfig) uint64 {
-	// A server caps the blocks of an encrypted stream only if the stream has no limits, so the first two
-	// cases pass false for "encrypted".
+	// A server caps the blocks of an encrypted stream only if the stream has no limits.
+	const asUnencrypted = false
 	switch {
 	case c.MaxBytes > 0:
-		return dynBlkSize(c.Retention.policy(), c.MaxBytes, false)
+		return dynBlkSize(c.Retention.policy(), c.MaxBytes, asUnencrypted)
 	case c.MaxMsgs > 0:
 		const enoughForLargestBlock = 1 << 10 // messages; more could overflow
 		estimatedBytes := min(c.MaxMsgs, enoughForLargestBlock) * server.MAX_PAYLOAD_SIZE
-		return dynBlkSize(c.Retention.policy(), estimatedBytes, false)
+		return dynBlkSize(c.Retention.policy(), estimatedBytes, asUnencrypted)
 	case c.PerSubject > 0:
 		return kvBlockSize
 	}
@@ -126,7 +126,11 @@ func (s *Store) Snapshot() ([]byte, error) {
 	if err := s.ss.FlushAllPending(); err != nil {
 		return nil, err
 	}
-	return s.ss.EncodedStreamState(0, false)
+	const (
+		failedMsgs  = 0
+		withSources = false
+	)
+	return s.ss.EncodedStreamState(failedMsgs, withSources)
 }
 
 // CommitBatch does the I/O of an atomic batch in a stream with one replica (processJetStreamAtomicBatchMsg in
