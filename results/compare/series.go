@@ -122,8 +122,7 @@ func findSeries(list []*series, name string) *series {
 // seriesOfRun returns the series of one run.
 func seriesOfRun(run *results.Run) (list []*series) {
 	compared := volumeMetrics
-	checksCluster := run.Cluster != nil
-	if checksCluster {
+	if run.ChecksCluster() {
 		compared = clusterMetrics
 	}
 	for _, m := range compared {

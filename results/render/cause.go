@@ -54,7 +54,7 @@ func (d *description) describeCause(run *results.Run) {
 	d.cause = cmp.Or(causeNames[name], string(name))
 	aboutStartup := evaluate.StartupOf(run, d.Metric()).Seconds > 0
 	switch {
-	case checksCluster(run):
+	case run.ChecksCluster():
 		d.describeClusterCause(run)
 	case name == cause.Part:
 		peak, _ := d.Readings.Peak()
@@ -128,7 +128,7 @@ func (d *description) describeStartupCause(run *results.Run) {
 // is so if each message waits for an fsync, or if the fsyncs of erases and atomic batches keep a stream busy.
 func (d description) isFsyncBound(run *results.Run) bool {
 	const minBusyShare = 0.25 // of the time, in which a stream waits for its fsyncs
-	if d.Threshold == nil {
+	if !d.IsThreshold() {
 		return false
 	}
 	aboutMessages := d.Threshold.IsMessageRate() || d.Metric() == metrics.Backlog

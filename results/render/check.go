@@ -82,7 +82,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	servers := r.serversPart()
 	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover", "metric")
 	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.describeNotTested())
-	if checksCluster(r.Run) {
+	if r.Run.ChecksCluster() {
 		thresholds.Title = "Steady state"
 		servers = withTitle(servers, "Latency by leader (p50/max, ms)", "server")
 	}
@@ -134,7 +134,7 @@ func (r Check) problemParts() (parts []page.Part) {
 		if f.Outcome == evaluate.NotMeasured || shown[statisticKey(f)] {
 			continue
 		}
-		if f.Threshold != nil {
+		if f.IsThreshold() {
 			shown[statisticKey(f)] = true
 		}
 		d := describe(r.Run, f)
@@ -150,7 +150,7 @@ func (r Check) otherMeasurementsPart(atLoad string) page.Part {
 	inSummary := func(m metrics.Metric) bool {
 		if m.Is(metrics.Histogram) {
 			// The row of a threshold does not count for a latency, because it has only one statistic.
-			inServersTable := checksCluster(r.Run) && slices.Contains(serverMetrics, m)
+			inServersTable := r.Run.ChecksCluster() && slices.Contains(serverMetrics, m)
 			return m.Is(metrics.Operation) || inServersTable
 		}
 		return slices.ContainsFunc(findings, func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil })

@@ -67,7 +67,7 @@ func (r Check) newCharts() checkCharts {
 		byMetric:    map[metrics.Metric]*chart{},
 	}
 	switch {
-	case checksCluster(r.Run):
+	case r.Run.ChecksCluster():
 		plots.latency = plots.overTime(metrics.PublishAck)
 		plots.detail = axis.serversChart(metrics.FsyncDelay)
 	case r.Run.Profile.Soak: // the steps of a soak test alternate too quickly to share a line
@@ -149,7 +149,7 @@ func (r Check) annotate(c *chart, f evaluate.Finding) {
 	if f.Cause != nil && f.Cause.Name != cause.Unknown {
 		c.evidence = capitalize(d.causeWithEvidence(maxSummaryEvidence))
 	}
-	if f.Threshold == nil && len(d.reasons) > 0 {
+	if !f.IsThreshold() && len(d.reasons) > 0 {
 		c.finding += ": " + d.reasons[0]
 	}
 	if f.Slowdown != nil {
@@ -173,7 +173,7 @@ func (r Check) addLevelsOf(c *chart, f evaluate.Finding) {
 	case isRecurringStalls(f):
 		c.addLevel(measure.StallSeconds, "recurring stalls warn at "+formatSeconds(measure.StallSeconds), warnColor)
 		c.addThresholds(r.Run.Thresholds, string(metrics.IOStall)+"."+profiles.StatMax, "one stall")
-	case f.Threshold != nil && f.Threshold.BaseUnit() == c.Unit:
+	case f.IsThreshold() && f.Threshold.BaseUnit() == c.Unit:
 		name := f.Metric().Title()
 		if c.X == byPercentile {
 			name = f.Threshold.Stat.String()

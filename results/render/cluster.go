@@ -15,9 +15,6 @@ import (
 	"storebench/results/evaluate"
 )
 
-// checksCluster reports whether run checked a running cluster as a client, rather than a volume.
-func checksCluster(run *results.Run) bool { return run.Cluster != nil }
-
 // clusterHeader returns the lines that the report on a running cluster begins with.
 func clusterHeader(run *results.Run) (lines page.Lines) {
 	c := run.Cluster
@@ -66,7 +63,7 @@ var serverMetrics = []metrics.Metric{metrics.RoundTrip, metrics.ReplicatedWrite,
 // serversPart returns the latencies with each server as the leader. It is empty for a volume. Its rows have
 // no mark, because most of its columns have no threshold.
 func (r Check) serversPart() page.Part {
-	if !checksCluster(r.Run) {
+	if !r.Run.ChecksCluster() {
 		return page.Part{}
 	}
 	p := page.Part{

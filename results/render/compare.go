@@ -219,7 +219,7 @@ func formatHeadroom(c *compare.Candidate) string {
 // runOfFinding returns the run that a finding of a candidate is about. A threshold is evaluated on the merged
 // runs. Any other finding belongs to the first run that has it.
 func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
-	if f.Threshold != nil {
+	if f.IsThreshold() {
 		return c.Merged
 	}
 	sameFinding := func(other evaluate.Finding) bool {
@@ -272,7 +272,7 @@ func describeCandidateFinding(c *compare.Candidate, f evaluate.Finding) string {
 		return d.reasons[0]
 	}
 	text := d.titleWithValue()
-	if f.Threshold != nil && outcomeLabel(f.Outcome) == "inconclusive" {
+	if f.IsThreshold() && outcomeLabel(f.Outcome) == "inconclusive" {
 		text += " is inconclusive"
 	}
 	return text + withPrefix("; cause: ", d.cause)

@@ -17,7 +17,7 @@ import (
 // header returns the volume, the workload and the server settings that a report begins with.
 func (r Check) header() (lines page.Lines) {
 	run := r.Run
-	if checksCluster(run) {
+	if run.ChecksCluster() {
 		return clusterHeader(run)
 	}
 	settings := run.Workload.Server
@@ -36,7 +36,7 @@ func (r Check) header() (lines page.Lines) {
 
 // environment describes what the header leaves out of the volume, the host and the run.
 func environment(run *results.Run) (lines page.Lines) {
-	if !checksCluster(run) {
+	if !run.ChecksCluster() {
 		v := run.Volume
 		lines.Add("volume", withDetail(v.Path, strings.Join(v.MountOptions, ",")))
 		lines.Add("durability", v.Durability.State.Label()+withPrefix(": ", durabilityReason(v.Durability)))
@@ -126,7 +126,7 @@ func volumeLine(v system.Volume, durability system.DurabilityState) string {
 
 // serverVersion returns the version of nats-server that the run was evaluated for.
 func serverVersion(run *results.Run) string {
-	if checksCluster(run) {
+	if run.ChecksCluster() {
 		return run.Cluster.Version
 	}
 	return cmp.Or(run.Workload.Server.Version, run.Tool.NATSServer)

@@ -47,7 +47,7 @@ func (r Check) explain() explanation {
 		return explanation{}
 	}
 	d := describe(r.Run, problems[0])
-	undecided := d.Threshold != nil && !isFault(d.Finding)
+	undecided := d.IsThreshold() && !isFault(d.Finding)
 	if undecided && d.impact != "" {
 		d.impact = "unknown; if the threshold is exceeded: " + uncapitalize(d.impact)
 	}
@@ -70,7 +70,7 @@ func (r Check) otherFaults(problems []evaluate.Finding) string {
 		}
 		d := describe(r.Run, f)
 		fault := d.title
-		if f.Threshold != nil {
+		if f.IsThreshold() {
 			fault += ": " + describeObserved(f)
 		}
 		faults = append(faults, fault)

@@ -43,7 +43,7 @@ func describe(run *results.Run, f evaluate.Finding) description {
 	if f.Cause != nil {
 		d.describeCause(run)
 	}
-	if d.fix == "" && f.Threshold != nil {
+	if d.fix == "" && f.IsThreshold() {
 		d.fix = undecidedFix(run, f)
 	}
 	aboutStalls := isRecurringStalls(f) || f.Metric() == metrics.IOStall
@@ -63,7 +63,7 @@ func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 	blocksStreams := isRecurringStalls(f) || f.Metric() == metrics.IOStall || f.Metric() == metrics.WriteFullStateSync
 	delaysAcks := blocksStreams || f.AboutClients() || f.AboutCapacity()
 	predictsSlowAcks := isFault(f) && delaysAcks && !isCustomThreshold(f)
-	if !predictsSlowAcks || checksCluster(run) {
+	if !predictsSlowAcks || run.ChecksCluster() {
 		return ""
 	}
 	slowAckSeconds := 1.0
@@ -128,7 +128,7 @@ func (d description) summary() string {
 
 // lines returns everything about the finding as labeled lines.
 func (d description) lines() (lines page.Lines) {
-	if d.Threshold != nil {
+	if d.IsThreshold() {
 		lines.Add("Threshold", d.Threshold.String())
 	}
 	if isMeasuredThreshold(d.Finding) {
@@ -139,7 +139,7 @@ func (d description) lines() (lines page.Lines) {
 	lines.Add("Log", d.Missed.Log(maxListed)...)
 	lines.Add("Impact", d.impact)
 	lines.Add("Fix", d.fix)
-	if d.Threshold != nil {
+	if d.IsThreshold() {
 		lines.Add("Basis", d.Threshold.Source)
 	}
 	return lines
@@ -152,7 +152,7 @@ func (d description) oneLine() string {
 	if isMeasuredThreshold(d.Finding) {
 		text = "observed " + describeObserved(d.Finding)
 	}
-	if d.Threshold != nil {
+	if d.IsThreshold() {
 		text += ", threshold " + formatThreshold(*d.Threshold)
 	}
 	if d.Cause != nil {
@@ -179,13 +179,13 @@ func isFault(f evaluate.Finding) bool {
 }
 
 // isMeasuredThreshold reports whether f is about a threshold, and has an observed value.
-func isMeasuredThreshold(f evaluate.Finding) bool { return f.Threshold != nil && f.Value != nil }
+func isMeasuredThreshold(f evaluate.Finding) bool { return f.IsThreshold() && f.Value != nil }
 
 // isRecurringStalls reports whether f is the finding that I/O stalls recur. f.Stalls is then set.
 func isRecurringStalls(f evaluate.Finding) bool { return f.Stalls != nil }
 
 // isCustomThreshold reports whether f is about a threshold that the user added.
-func isCustomThreshold(f evaluate.Finding) bool { return f.Threshold != nil && f.Threshold.Custom }
+func isCustomThreshold(f evaluate.Finding) bool { return f.IsThreshold() && f.Threshold.Custom }
 
 // findingKey groups related findings. subject is the stream group or the server that they are about, if any.
 type findingKey struct{ name, subject string }

@@ -110,7 +110,7 @@ func (d *description) describeIncident(run *results.Run) {
 }
 
 func incidentTextOf(run *results.Run, kind results.IncidentKind) incidentText {
-	if text, ok := clusterIncidentTexts[kind]; ok && checksCluster(run) {
+	if text, ok := clusterIncidentTexts[kind]; ok && run.ChecksCluster() {
 		return text
 	}
 	if text, ok := incidentTexts[kind]; ok {

@@ -110,7 +110,7 @@ func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Test
 		Classname: sanitize(class + "." + r.stepNameOf(f)),
 		Time:      junitTime(f.Readings.Elapsed()),
 	}
-	if f.Threshold != nil && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
+	if f.IsThreshold() && f.Threshold.Level == profiles.LevelWarn { // the fail level may have the same title
 		c.Name += " (warn level)"
 	}
 	details := d.title + "\n"

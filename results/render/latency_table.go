@@ -116,7 +116,7 @@ func latencyThresholdCell(t profiles.Threshold) string {
 // latencyFootnotes returns the sentences below the latency table.
 func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
 	ran := func(step results.Step) bool { return len(r.Run.Rounds.OfStep(step.Name)) > 0 }
-	if step := workloadStep(r.Run); ran(step) {
+	if step := r.Run.WorkloadStep(); ran(step) {
 		load := "the workload"
 		reduced := step.Fraction > 0 && step.Fraction < 1
 		if reduced {
@@ -134,7 +134,7 @@ func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
 	hasAckObjective := slices.ContainsFunc(r.Run.Thresholds, func(t profiles.Threshold) bool {
 		return t.Metric == metrics.PublishAck && t.Stat.Name != profiles.StatMax
 	})
-	if checksCluster(r.Run) && !hasAckObjective {
+	if r.Run.ChecksCluster() && !hasAckObjective {
 		footnotes = append(footnotes, "To test a latency objective, add it: --threshold 'publish_ack.p99<50ms'.")
 	}
 	if n := r.Run.Concurrency; n > 1 {

@@ -16,7 +16,7 @@ import (
 // period.
 func (r Check) describeNotTested() string {
 	var items []string
-	if checksCluster(r.Run) {
+	if r.Run.ChecksCluster() {
 		items = slices.Concat(clusterNotTested(r.Run), quietGroupsNotTested(r.Run))
 	} else {
 		items = r.volumeNotTested()
@@ -120,7 +120,7 @@ func quietGroupsNotTested(run *results.Run) (items []string) {
 
 // volumeCaveats explains what the check of a volume cannot show, whatever its verdict.
 func volumeCaveats(run *results.Run) []string {
-	if checksCluster(run) {
+	if run.ChecksCluster() {
 		return nil // clusterNotTested has all caveats of a running cluster
 	}
 	longer := "--profile soak"

@@ -27,7 +27,7 @@ func (r Check) mainNotes() (notes []string) {
 	if run.StoppedEarly {
 		notes = append(notes, "stopped early because failure was certain; use --fail-fast=false to run to the end")
 	}
-	if !checksCluster(run) {
+	if !run.ChecksCluster() {
 		notes = append(notes, assumptions(run.Workload)...)
 	} else {
 		notes = append(notes, clusterNotes(run.Workload)...)
@@ -43,7 +43,7 @@ func (r Check) allNotes() []string {
 	})
 	notes = append(notes, stepNotes(&run.Recording, func(step string) string { return step })...)
 	hasPressure := slices.ContainsFunc(run.Rounds, func(r measure.Round) bool { return r.System.Pressure != nil })
-	if !hasPressure && !checksCluster(run) && len(run.Rounds) > 0 {
+	if !hasPressure && !run.ChecksCluster() && len(run.Rounds) > 0 {
 		notes = append(notes, "pressure stall information (PSI) is unavailable, so contention is inferred from "+
 			"CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}

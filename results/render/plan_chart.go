@@ -83,7 +83,7 @@ var loadMetrics = []metrics.Metric{
 // quantity, such as an incident.
 func (r Plan) problemChart(f evaluate.Finding) *chart {
 	switch {
-	case f.Threshold != nil:
+	case f.IsThreshold():
 		return r.thresholdChart(*f.Threshold)
 	case f.Rule == evaluate.RuleSpace:
 		c := r.loadChart("required space", units.Bytes, func(t capacity.Trial) float64 {
@@ -150,7 +150,7 @@ func (r Plan) machineChart() (c *chart) {
 		c = r.cpuChart()
 	case measure.ResourceMemory:
 		c = r.loadChart("peak memory of the test", units.Bytes, func(t capacity.Trial) float64 {
-			return float64(workloadStep(t.Run).PeakMemory)
+			return float64(t.Run.WorkloadStep().PeakMemory)
 		})
 		memory := r.Run.Host.UsableMemory()
 		c.addLevel(float64(memory), "this machine has "+formatBytes(memory), inconclusiveColor)

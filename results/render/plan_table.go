@@ -96,7 +96,7 @@ func (r Plan) trialsPart() page.Part {
 	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
 		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
 		"Warnings about the idle volume do not count here.",
-		formatCount(workloadStep(&r.plan.Trials[0].Run).Seconds))
+		formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds))
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())

@@ -106,7 +106,7 @@ func (r Check) ruleRows() (rows []resultRow) {
 	hasStallRow := slices.ContainsFunc(thresholds, func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
 	for _, f := range firstOfEach(r.Verdict.Problems(), rowKey) {
 		inStallRow := f.Rule == evaluate.RuleStalls && hasStallRow
-		inOtherTable := f.Threshold != nil || f.Rule == evaluate.RuleSpace || inStallRow
+		inOtherTable := f.IsThreshold() || f.Rule == evaluate.RuleSpace || inStallRow
 		if !inOtherTable {
 			rows = append(rows, r.ruleRow(f))
 		}
@@ -250,7 +250,7 @@ func (r Check) wasSkipped(f evaluate.Finding) bool {
 // thresholdsPart returns the table of the thresholds that are not in the latency table.
 func (r Check) thresholdsPart() page.Part {
 	p := resultTable("CAPACITY AND FAILOVER", r.thresholdRows())
-	if checksCluster(r.Run) {
+	if r.Run.ChecksCluster() {
 		p.Columns[0] = "STEADY STATE"
 	}
 	var footnotes []string

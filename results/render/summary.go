@@ -110,7 +110,7 @@ func (r Check) summary() summaryJSON {
 	}
 	s.Workload.Server.Version = serverVersion(run)
 	s.addMetrics(run.Rounds)
-	if checksCluster(run) {
+	if run.ChecksCluster() {
 		s.Cluster = &clusterJSON{Address: run.Volume.Path, Name: run.Cluster.Name}
 		if problems := v.Problems(); len(problems) > 0 {
 			s.Cluster.Cause = problems[0].Cause
@@ -172,7 +172,7 @@ func thresholdsJSON(v evaluate.Verdict) []thresholdJSON {
 	thresholds := []thresholdJSON{}
 	for _, same := range results.GroupBy(v.Findings, statisticKey) {
 		f := slices.MinFunc(same, evaluate.BySeverity)
-		if f.Threshold == nil || f.Outcome == evaluate.Skipped {
+		if !f.IsThreshold() || f.Outcome == evaluate.Skipped {
 			continue
 		}
 		t := thresholdJSON{

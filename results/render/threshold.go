@@ -112,7 +112,7 @@ func measuredReasons(run *results.Run, f evaluate.Finding) []string {
 	if missed && t.Stat.Name == profiles.StatMax {
 		reasons = append(reasons, stallReasons(f.Readings)...)
 	}
-	if f.Reason == evaluate.CPUContention && !checksCluster(run) {
+	if f.Reason == evaluate.CPUContention && !run.ChecksCluster() {
 		reasons = append(reasons, "the cause may be CPU contention on the host, not the volume")
 	}
 	return reasons

@@ -47,7 +47,7 @@ func (r Check) describeVerdict() string {
 		return "This volume fails no threshold of the profile, which does not run the workload."
 	case v.Status == results.Warn:
 		return r.describeWarning()
-	case !checksCluster(r.Run) && profiles.Screening(r.Run.Profile.Duration):
+	case !r.Run.ChecksCluster() && profiles.Screening(r.Run.Profile.Duration):
 		return "This volume can sustain the workload. (Screening test only.)"
 	}
 	return "This " + target + " can sustain the workload."
@@ -105,7 +105,7 @@ func (r Check) describeWarning() string {
 // pausesSteadyLoad reports whether a warning predicts pauses under the workload, rather than only a slow
 // failover or restart.
 func (r Check) pausesSteadyLoad(f evaluate.Finding) bool {
-	if f.Threshold == nil || f.AboutCapacity() {
+	if !f.IsThreshold() || f.AboutCapacity() {
 		return true
 	}
 	return r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election
@@ -165,10 +165,6 @@ func (r Check) ranWorkload() bool {
 // hasStep reports whether run has a step that measures m.
 func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Name != "" }
 
-// workloadStep returns the step that runs the workload on the volume, which is the step that measures the
-// backlog. It returns the zero value if run has no such step.
-func workloadStep(run *results.Run) results.Step { return run.StepOf(metrics.Backlog) }
-
 // workloadRounds returns the rounds in which the workload ran on the volume, which are those with a backlog
 // reading.
 func workloadRounds(run *results.Run) measure.Rounds {
@@ -187,7 +183,7 @@ func (r Check) describeUndecided() string {
 func undecidedThresholds(v evaluate.Verdict) string {
 	var ids []string
 	for _, f := range v.With(evaluate.Inconclusive, evaluate.Undecided) {
-		if f.Threshold != nil {
+		if f.IsThreshold() {
 			ids = append(ids, withDetail(f.ID(), f.Subject))
 		}
 	}
@@ -196,7 +192,7 @@ func undecidedThresholds(v evaluate.Verdict) string {
 
 // targetName returns what a run checked: "volume" or "cluster".
 func targetName(run *results.Run) string {
-	if checksCluster(run) {
+	if run.ChecksCluster() {
 		return "cluster"
 	}
 	return "volume"
