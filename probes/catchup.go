@@ -101,7 +101,7 @@ func (p *Catchup) Info() Info {
 // Run implements Probe. It takes as long as the catch-up does, whatever env.Duration is.
 func (p *Catchup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	enableProfiling := func(o *testcluster.Options) { o.Profiled = true }
-	return p.spec().withRunningCluster(ctx, env, witness, enableProfiling, p.measure)
+	return p.spec().withRunningCluster(ctx, env, witnessServer, enableProfiling, p.measure)
 }
 
 // measure runs the catch-up on a cluster that the witness leads, while it monitors the servers' memory.

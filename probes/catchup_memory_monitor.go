@@ -26,7 +26,7 @@ const (
 )
 
 // serverNames are the roles of the servers in a catch-up.
-var serverNames = [testcluster.Size]string{target: "behind", witness: "leader", bystander: "follower"}
+var serverNames = [testcluster.Size]string{targetServer: "behind", witnessServer: "leader", bystanderServer: "follower"}
 
 // memoryMonitor samples the servers' memory and takes their heap profiles. It stops the round if
 // the machine runs low on memory.

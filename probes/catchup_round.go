@@ -57,7 +57,7 @@ func (c *catchupRound) run(ctx context.Context) error {
 func (c *catchupRound) startReaders(ctx context.Context) error {
 	const maxConnections = 64
 	consumers := &jsload.Consumers{PullBatch: pullBatch, Unfiltered: true}
-	return c.startConsumers(ctx, consumers, maxConnections, witness, bystander)
+	return c.startConsumers(ctx, consumers, maxConnections, witnessServer, bystanderServer)
 }
 
 // fillHalf publishes half of StreamSize as fast as possible, and waits for the acks.
@@ -100,8 +100,10 @@ func maxPendingPublishes(size units.Size) int {
 func (c *catchupRound) publishAsync(
 	ctx context.Context, js jetstream.JetStream, messages int64, acks chan<- jetstream.PubAckFuture,
 ) error {
+	const number = 0 // the number only selects the subject, and the fill uses one subject
 	for range messages {
-		ack, err := js.PublishMsgAsync(c.publisher.Message(c.stream, 0), jetstream.WithStallWait(c.fillTimeout()))
+		message := c.publisher.Message(c.stream, number)
+		ack, err := js.PublishMsgAsync(message, jetstream.WithStallWait(c.fillTimeout()))
 		if err != nil {
 			return err
 		}
@@ -144,10 +146,10 @@ func (c *catchupRound) recordAck(sequence uint64) {
 // wipeTarget kills the server on the volume and empties its store.
 func (c *catchupRound) wipeTarget(ctx context.Context) error {
 	c.savedPeakMemory = c.peakMemory()
-	if err := c.cluster.Node(target).Kill(ctx); err != nil {
+	if err := c.cluster.Node(targetServer).Kill(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
-	if err := c.cluster.Node(target).Wipe(); err != nil {
+	if err := c.cluster.Node(targetServer).Wipe(); err != nil {
 		return fmt.Errorf("wipe the store of the lagging server: %w", err)
 	}
 	return nil
@@ -159,7 +161,7 @@ func (c *catchupRound) compactLogs(ctx context.Context) error {
 	snapshot := natsfs.NodeCommand{
 		Op: natsfs.CommandStreamSnapshot, Account: testcluster.Account, Stream: c.stream.Name,
 	}
-	for _, node := range []int{witness, bystander} {
+	for _, node := range []int{witnessServer, bystanderServer} {
 		var reply natsfs.NodeReply
 		err := c.cluster.Node(node).Do(ctx, snapshot, &reply)
 		if err != nil && !errors.Is(err, testcluster.ErrExternal) {
@@ -198,7 +200,7 @@ func (c *catchupRound) publishOne(_ int, n int64) error {
 // measureCatchup restarts the target, and measures under load until the target is current or times out. It
 // stores the round in c.round.
 func (c *catchupRound) measureCatchup(ctx context.Context) error {
-	leader := c.cluster.Node(witness)
+	leader := c.cluster.Node(witnessServer)
 	leaderState, err := leader.Stream(ctx, c.stream.Name)
 	if err != nil {
 		return err
@@ -206,10 +208,10 @@ func (c *catchupRound) measureCatchup(ctx context.Context) error {
 	sampler := c.env.StartSampler(c.pids()...)
 	start := time.Now()
 	c.monitor.profiling.Store(true)
-	if err := c.cluster.Node(target).Rejoin(); err != nil {
+	if err := c.cluster.Node(targetServer).Rejoin(); err != nil {
 		return c.explainExit(ctx, err)
 	}
-	sampler.AddProcess(c.pids()[target])
+	sampler.AddProcess(c.pids()[targetServer])
 
 	stopPublishing := c.startPublishing(ctx)
 	targetState, err := c.awaitCurrent(ctx)
@@ -306,9 +308,9 @@ func (c *catchupRound) awaitCurrent(ctx context.Context) (testcluster.StreamStat
 
 // streamStates returns the state of the stream on the leader, and then on the target.
 func (c *catchupRound) streamStates(ctx context.Context) (leaderState, targetState testcluster.StreamState, err error) {
-	leaderState, err = c.cluster.Node(witness).Stream(ctx, c.stream.Name)
+	leaderState, err = c.cluster.Node(witnessServer).Stream(ctx, c.stream.Name)
 	if err == nil {
-		targetState, err = c.cluster.Node(target).Stream(ctx, c.stream.Name)
+		targetState, err = c.cluster.Node(targetServer).Stream(ctx, c.stream.Name)
 	}
 	return leaderState, targetState, err
 }
@@ -330,7 +332,7 @@ func missingMessages(s testcluster.StreamState, last uint64) uint64 {
 func (c *catchupRound) recordMissing(ctx context.Context) error {
 	var maxMissing uint64
 	for i, n := range c.cluster.Nodes() {
-		if i == target && c.timedOut {
+		if i == targetServer && c.timedOut {
 			continue
 		}
 		maxMissing = max(maxMissing, c.missingAfterWait(ctx, n))

@@ -104,8 +104,9 @@ func (p *Cluster) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	return p.withCluster(ctx, env, p.measure)
 }
 
-// withCluster starts the probe's cluster and calls fn. It leaves out, with a warning, the settings
-// that an external nats-server lacks.
+// withCluster starts the probe's cluster, moves the leaders to the server on the volume, and calls fn. The
+// sync interval is shortened to fit the round, and settings that an external nats-server lacks are left out
+// with a warning. If the setup times out, the last round gets an unfinished ack.
 func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (measure.Rounds, error) {
 	spec := p.spec()
 	warnings := spec.dropUnsupported(env.Raft.Version)
@@ -115,24 +116,24 @@ func (p *Cluster) withCluster(ctx context.Context, env *Env, fn clusterFunc) (me
 		o.SyncInterval = min(spec.Server.SyncInterval.Period(), withinRound)
 		o.SlowLogThreshold = embeddedMinLoggedPause
 	}
-	rounds, err := spec.withRunningCluster(ctx, env, target, configure, fn)
+	rounds, err := spec.withRunningCluster(ctx, env, targetServer, configure, fn)
 	if len(rounds) > 0 {
 		last := &rounds[len(rounds)-1]
 		last.Warnings = append(last.Warnings, warnings...)
-		addUnansweredPublish(last)
+		if setupTimedOut(*last) {
+			addSetupTimeAsAck(last)
+		}
 	}
 	return rounds, err
 }
 
-// addUnansweredPublish adds an unfinished ack to a round in which the setup timed out: a cluster that
-// cannot elect its leaders acknowledges nothing.
-func addUnansweredPublish(r *measure.Round) {
-	if setupTimedOut(*r) {
-		unfinishedSetup := r.Measurements[0].Latency // a publish would have waited at least as long
-		r.Add(measure.Latency(metrics.PublishAck, unfinishedSetup))
-		const warning = "the cluster did not elect its leaders in time, so nothing could be published"
-		r.Warnings = slices.Insert(r.Warnings, 0, warning)
-	}
+// addSetupTimeAsAck records the time of a setup that timed out as an unfinished ack. Nothing was published, but
+// a cluster that cannot elect its leaders would have made a publish wait at least as long.
+func addSetupTimeAsAck(r *measure.Round) {
+	unfinishedSetup := r.Measurements[0].Latency
+	r.Add(measure.Latency(metrics.PublishAck, unfinishedSetup))
+	const warning = "the cluster did not elect its leaders in time, so nothing could be published"
+	r.Warnings = slices.Insert(r.Warnings, 0, warning)
 }
 
 // measure runs the open loop. If acks wait for an fsync, it then measures the max rate in a closed loop.

@@ -47,7 +47,7 @@ func (rc *raftCluster) awaitFormation(
 // A slow target can keep all three servers from forming a cluster, because each of its vote requests deposes
 // the other servers. In that case, a control cluster on tmpfs has to show that the volume is the cause.
 func (rc *raftCluster) diagnoseFormation(ctx context.Context, e *testcluster.FormationError) string {
-	onlyTargetMissing := len(e.Missing) == 1 && e.Missing[0] == target
+	onlyTargetMissing := len(e.Missing) == 1 && e.Missing[0] == targetServer
 	if onlyTargetMissing {
 		return "the other servers formed a cluster"
 	}
@@ -100,7 +100,7 @@ func (rc *raftCluster) explainExit(ctx context.Context, err error) error {
 // running.
 func (rc *raftCluster) onlyCrashedOnVolume(name string) bool {
 	for i, n := range rc.cluster.Nodes() {
-		if n.Name == name && i != target {
+		if n.Name == name && i != targetServer {
 			return false
 		}
 		if n.Name != name && n.Err() != nil {

@@ -37,14 +37,14 @@ func (rc *raftCluster) moveLeaders(ctx context.Context) (time.Duration, error) {
 
 // terms returns the term of each Raft group, as seen by the witness.
 func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
-	streams, err := rc.cluster.Node(witness).Raftz(ctx)
+	streams, err := rc.cluster.Node(witnessServer).Raftz(ctx)
 	if errors.Is(err, testcluster.ErrNoRaftz) {
 		return rc.termsWithoutRaftz(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	meta, err := rc.cluster.Node(witness).MetaRaftz(ctx)
+	meta, err := rc.cluster.Node(witnessServer).MetaRaftz(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (rc *raftCluster) terms(ctx context.Context) (map[string]term, error) {
 // termsWithoutRaftz returns the leader of the meta group and of each stream, for servers that lack /raftz. The
 // term numbers are 0, and a stream that does not answer has no leader.
 func (rc *raftCluster) termsWithoutRaftz(ctx context.Context) (map[string]term, error) {
-	meta, err := rc.cluster.Node(witness).MetaLeader(ctx)
+	meta, err := rc.cluster.Node(witnessServer).MetaLeader(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -106,8 +106,8 @@ func (m *targetMonitor) sampleLag(ctx context.Context, _ int) {
 		defer cancel()
 		return m.rc.cluster.Node(server).Raftz(ctx)
 	}
-	witnessGroups, _ := raftz(witness) // if that fails, only the target's own entries count
-	targetGroups, err := raftz(target)
+	witnessGroups, _ := raftz(witnessServer) // if that fails, only the target's own entries count
+	targetGroups, err := raftz(targetServer)
 	if errors.Is(err, testcluster.ErrNoRaftz) {
 		return
 	}
@@ -174,7 +174,7 @@ func (m *targetMonitor) runCommand(
 	ctx context.Context, times *commandTimes, begin time.Time, command natsfs.NodeCommand,
 ) {
 	var reply natsfs.NodeReply
-	err := m.rc.cluster.Node(target).Do(ctx, command, &reply)
+	err := m.rc.cluster.Node(targetServer).Do(ctx, command, &reply)
 	end := time.Since(m.start)
 	errno := errnoIn(reply.Error)
 	switch {

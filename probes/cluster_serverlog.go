@@ -45,7 +45,7 @@ func (rc *raftCluster) logLines(since time.Time) []serverLine {
 
 // volumeLines is logLines for the server on the volume only.
 func (rc *raftCluster) volumeLines(since time.Time) []serverLine {
-	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return l.server != target })
+	return slices.DeleteFunc(rc.logLines(since), func(l serverLine) bool { return l.server != targetServer })
 }
 
 // severity returns 1 for a severe line and 0 otherwise, as a sort key.

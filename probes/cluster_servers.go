@@ -20,9 +20,9 @@ import (
 // The indexes of the three servers, named for their roles. Only the target is measured; the other two complete
 // the quorum.
 const (
-	target    = 0 // stores on the volume under test
-	witness   = 1 // stores on tmpfs; the publishers connect to it, and the target is compared with it
-	bystander = 2 // stores on tmpfs; has no special task
+	targetServer    = 0 // stores on the volume under test
+	witnessServer   = 1 // stores on tmpfs; the publishers connect to it, and the target is compared with it
+	bystanderServer = 2 // stores on tmpfs; has no special task
 )
 
 // requestTimeout limits each request to a formed cluster, such as creating a stream or moving a
@@ -124,7 +124,7 @@ func makeStoreDirs(env *Env) (dirs [testcluster.Size]string, err error) {
 	}
 	for i := range dirs {
 		base := env.Raft.Memory
-		if i == target {
+		if i == targetServer {
 			base = env.Dir
 		}
 		dirs[i] = filepath.Join(base, fmt.Sprintf("server-%d", i))
@@ -174,7 +174,7 @@ func (rc *raftCluster) pids() (pids []int) {
 
 // peakMemory returns the peak resident memory of the server on the volume, including killed processes.
 func (rc *raftCluster) peakMemory() int64 {
-	return max(rc.savedPeakMemory, rc.cluster.Node(target).PeakMemory())
+	return max(rc.savedPeakMemory, rc.cluster.Node(targetServer).PeakMemory())
 }
 
 // close stops the clients and kills the servers. It returns ErrAborted if the target does not exit, since
@@ -188,7 +188,7 @@ func (rc *raftCluster) close(ctx context.Context) error {
 	}
 	err := closeCluster(ctx, rc.cluster)
 	var stillRunning *testcluster.StillRunningError
-	if errors.As(err, &stillRunning) && slices.Contains(stillRunning.Nodes, target) {
+	if errors.As(err, &stillRunning) && slices.Contains(stillRunning.Nodes, targetServer) {
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	return err

@@ -38,8 +38,8 @@ func (p *Cluster) serverFootprint() Footprint {
 	return footprint
 }
 
-// assetBytes returns the space for the meta group, and for the small files of the streams and consumers,
-// which JetStream calls assets.
+// assetBytes estimates the space that one server needs for the meta group, and for the small files of the
+// streams and consumers, which JetStream calls assets.
 func (p *Cluster) assetBytes() int64 {
 	const (
 		metaGroupBytes = 1 << 20

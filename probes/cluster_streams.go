@@ -34,7 +34,7 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 // the leader transfer. If either phase times out, the transfer counts as unfinished, the round has a warning,
 // and the error is nil.
 func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) {
-	js, err := rc.connect(witness)
+	js, err := rc.connect(witnessServer)
 	if err != nil {
 		return measure.Round{}, err
 	}
@@ -86,17 +86,17 @@ func (rc *raftCluster) createAssets(ctx context.Context) error {
 	if err := withRequestTimeout(ctx, rc.createStreams); err != nil {
 		return err
 	}
-	if rc.leader != target {
+	if rc.leader != targetServer {
 		return nil
 	}
 	const connections = 1
-	return rc.startConsumers(ctx, &jsload.Consumers{}, connections, witness)
+	return rc.startConsumers(ctx, &jsload.Consumers{}, connections, witnessServer)
 }
 
 // createStreams creates the streams while the witness leads the meta group, so that a slow volume
 // does not delay the creation.
 func (rc *raftCluster) createStreams(ctx context.Context) error {
-	if _, err := rc.cluster.SetMetaLeader(ctx, witness); err != nil {
+	if _, err := rc.cluster.SetMetaLeader(ctx, witnessServer); err != nil {
 		return err
 	}
 	return rc.eachStream(func(s *jsload.Stream) error {
@@ -122,7 +122,7 @@ func (rc *raftCluster) eachStream(fn func(*jsload.Stream) error) error {
 func (rc *raftCluster) streamConfig(s *jsload.Stream) jetstream.StreamConfig {
 	config := s.JetStreamConfig()
 	if !s.Group.Replicated() {
-		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(target).Name}}
+		config.Placement = &jetstream.Placement{Tags: []string{rc.cluster.Node(targetServer).Name}}
 	}
 	return config
 }

@@ -182,7 +182,7 @@ func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Round
 	rounds, err := p.withCluster(t.Context(), env, func(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 		rounds, err := p.measure(ctx, rc)
 		for _, s := range rc.layout.Streams {
-			state, stateErr := rc.cluster.Node(target).Stream(ctx, s.Name)
+			state, stateErr := rc.cluster.Node(targetServer).Stream(ctx, s.Name)
 			states, err = append(states, state), errors.Join(err, stateErr)
 		}
 		return rounds, err

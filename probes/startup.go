@@ -166,7 +166,7 @@ func largestStream(w workload.Workload) sampleGroup {
 	var largest sampleGroup
 	for _, g := range w.Streams {
 		if bytes := float64(g.StoreSize()) / float64(g.Count); bytes > largest.bytes {
-			groupSize, _ := g.FullSize()
+			groupSize, _ := g.FullSize() // known, since StoreSize is above 0
 			stream := g
 			stream.Count = 1
 			stream.Stored = groupSize / units.Size(g.Count)

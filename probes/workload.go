@@ -61,7 +61,7 @@ func (p *Workload) lightEnoughForLiveData() bool {
 		// Besides writing its messages, a stream reads cold blocks or may write its Raft log.
 		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadThroughput())
 	}
-	bytesPerSecond += p.Workload.RandomReadThroughput() * p.share()
+	bytesPerSecond += p.Workload.RandomReadThroughput() * p.runningFraction()
 	kvPrefillBytes := workload.Sum(w, keyBytes)
 	return w.Rate()+w.GetRate() <= maxLiveRate &&
 		bytesPerSecond <= maxLiveBytesPerSecond &&
@@ -69,8 +69,8 @@ func (p *Workload) lightEnoughForLiveData() bool {
 		kvPrefillBytes <= maxCanaryQueueBytes
 }
 
-// Run implements Probe. It returns a round for the load, after a round for the block loads if the workload
-// has random reads.
+// Run implements Probe. It returns one round for the workload. If that has random reads, a round that times
+// the reading of cold blocks comes first.
 func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	e, err := p.open(ctx, env, env.Dir)
 	if err != nil {
@@ -80,11 +80,11 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, joinErrors(err, e.close(ctx))
 	}
-	startupWarnings := len(e.server.Warnings())
-	round := &workloadRound{emulator: e, share: p.share(), duration: env.Warmup + env.Duration}
+	warningsToSkip := len(e.server.Warnings()) // those of the setup
+	round := &workloadRound{emulator: e, share: p.runningFraction(), duration: env.Warmup + env.Duration}
 	rounds, err := round.run(ctx, env)
 	if len(rounds) > 0 {
-		rounds[0].Warnings = serverWarnings(e.server, startupWarnings, env.Dir)
+		rounds[0].Warnings = serverWarnings(e.server, warningsToSkip, env.Dir)
 	}
 	return append(blockLoads, rounds...), joinErrors(err, e.close(ctx))
 }

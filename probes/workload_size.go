@@ -38,8 +38,8 @@ const (
 	cpuPerAsset      = 200e-6 // per second
 )
 
-// share returns the fraction of the workload that runs: Fraction, or 1 if that is unset.
-func (p Emulation) share() float64 { return cmp.Or(p.Fraction, 1) }
+// runningFraction returns the fraction of the workload that runs: Fraction, or 1 if that is unset.
+func (p Emulation) runningFraction() float64 { return cmp.Or(p.Fraction, 1) }
 
 // sampleBytes returns SampleBytes or its default.
 func (p Emulation) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxEmulationSample) }
@@ -51,7 +51,7 @@ func (p Emulation) horizon() time.Duration { return max(p.Duration, workload.Col
 // shrink together with rates, so each stream and consumer keeps its load, until only one of its group is left.
 func (p Emulation) scaledWithAllKeys() workload.Workload {
 	const roundingError = 1e-9
-	share := p.share()
+	share := p.runningFraction()
 	scaleCount := func(n int) int { return int(math.Ceil(float64(n)*share - roundingError)) }
 	w := p.Workload.Clone()
 	for i := range w.Streams {
@@ -395,12 +395,12 @@ func (p *Emulation) lowerFraction(limits Limits) {
 		digits      = 2
 		minFraction = 1e-5
 	)
-	for p.share() > minFraction {
+	for p.runningFraction() > minFraction {
 		resource := p.shortage(limits)
 		if resource == "" { // the emulation fits
 			return
 		}
-		p.Fraction = units.RoundSignificant(step*p.share(), digits)
+		p.Fraction = units.RoundSignificant(step*p.runningFraction(), digits)
 		p.LimitedBy = resource
 	}
 }

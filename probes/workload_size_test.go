@@ -23,9 +23,9 @@ func TestEmulationFit(t *testing.T) {
 		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
 		p := Emulation{Workload: w}
 		p.Fit(tt.limits)
-		if p.LimitedBy != tt.want || (p.share() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
+		if p.LimitedBy != tt.want || (p.runningFraction() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
 			t.Errorf("%v msg/s, %d consumers within %+v: fraction %v, limited by %q; want %q",
-				tt.rate, tt.consumers, tt.limits, p.share(), p.LimitedBy, tt.want)
+				tt.rate, tt.consumers, tt.limits, p.runningFraction(), p.LimitedBy, tt.want)
 		}
 	}
 }
@@ -35,8 +35,8 @@ func TestEmulationFitsGroups(t *testing.T) {
 	p := Emulation{Workload: MixedGroups()}
 	p.Workload.Streams[0].Rate = 500_000
 	p.Fit(Limits{CPUs: 2})
-	if p.share() == 1 || p.LimitedBy != measure.ResourceCPUs {
-		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.share(), p.LimitedBy)
+	if p.runningFraction() == 1 || p.LimitedBy != measure.ResourceCPUs {
+		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.runningFraction(), p.LimitedBy)
 	}
 	for i, g := range p.scaledWorkload().Streams {
 		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {

@@ -22,7 +22,7 @@ func (p *HeapProfile) factorTable(title string, minFraction float64) page.Part {
 	f := p.Heap.Factors
 	largestIsKnown := len(f) > 0 && f[0].Bytes >= p.Heap.UnknownBytes
 	if minFraction > 0 && largestIsKnown && f[0].Advice != "" {
-		t.Rest = "To reduce the largest: " + f[0].Advice + "."
+		t.Footnote = "To reduce the largest: " + f[0].Advice + "."
 	}
 	return t
 }

@@ -144,7 +144,7 @@ func analyzeStore(l *StoreListing) diagnosis.Analysis {
 	largest := streamTable("Largest streams", l.Streams[:shown])
 	rest := streamTable("Other streams", l.Streams[shown:])
 	if len(rest.Rows) > 0 {
-		largest.Rest = "… and " + units.Comma(int64(len(rest.Rows))) + " more, which -v lists"
+		largest.Footnote = "… and " + units.Comma(int64(len(rest.Rows))) + " more, which -v lists"
 	}
 	return diagnosis.Analysis{
 		Source: diagnosis.Store, Checked: "file names and sizes of " + units.Plural(len(l.Streams), "stream"),

@@ -279,16 +279,16 @@ func (p benchProbe) steps(req BenchRequest, cells []results.Cell) ([]runner.Step
 // benchRoundLength returns the length of every round of steps, which have no duration yet. It returns an
 // error if req.Duration is too short for them.
 func benchRoundLength(req BenchRequest, steps []runner.Step) (time.Duration, error) {
-	rounds := time.Duration(len(steps) * req.Rounds)
+	totalRounds := len(steps) * req.Rounds
 	durationGiven := req.Duration > 0
 	if !durationGiven {
-		length := max(defaultBenchTime/rounds, minDefaultRound)
+		length := max(defaultBenchTime/time.Duration(totalRounds), minDefaultRound)
 		return min(length, maxDefaultRound), nil
 	}
 	overhead, _ := runner.PlannedTime(steps) // only setup and cleanup, since the rounds have no length yet
-	length := (scaled(req.Duration, measuredShare) - overhead) / rounds
+	length := (scaled(req.Duration, measuredShare) - overhead) / time.Duration(totalRounds)
 	if length < minRound {
-		shortest := scaled(overhead+rounds*minRound, 1/measuredShare)
+		shortest := scaled(overhead+time.Duration(totalRounds)*minRound, 1/measuredShare)
 		suggested := shortest.Truncate(time.Second) + time.Second
 		return 0, fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
 			req.Duration, units.Plural(len(steps), "cell"), units.Plural(req.Rounds, "round"), suggested)

@@ -176,9 +176,9 @@ func profileSteps(req Request) ([]profileStep, error) {
 	return steps, nil
 }
 
-// stepsWithinDuration returns the steps that together should take the duration of the run. The user's
-// duration is for the selected steps. The profile's is for all of its regular steps, so that skipping one
-// saves time.
+// stepsWithinDuration returns the steps that together should take the duration of the run. A duration
+// that the user gave covers the selected steps. The profile's duration covers all steps that are not extra,
+// whether selected or not, so that skipping a step saves time.
 func stepsWithinDuration(req Request, steps []profileStep) (within []runner.Step) {
 	for _, s := range steps {
 		inUserDuration := req.Duration > 0 && s.selected

@@ -55,8 +55,8 @@ func (p Part) writeMarkdown(out *strings.Builder) {
 	if len(p.Rows) > 0 {
 		out.WriteString("\n" + p.markdownTable())
 	}
-	if p.Rest != "" {
-		fmt.Fprintf(out, "\n%s\n", escapeMarkdown(p.Rest))
+	if p.Footnote != "" {
+		fmt.Fprintf(out, "\n%s\n", escapeMarkdown(p.Footnote))
 	}
 	if rows := p.Strip.lines(); rows != nil {
 		fmt.Fprintf(out, "\n```text\n%s\n```\n", strings.Join(rows, "\n"))

@@ -59,7 +59,7 @@ type Part struct {
 	// Columns is the table header. A leading # marks a numeric, right-aligned column.
 	Columns      []string
 	Rows         [][]string
-	Rest         string // a note below the table
+	Footnote     string // a note below the table
 	KeepTogether bool   // wrap text more narrowly rather than split the table
 	// RowStatus holds the status of each row, and Headroom its distance from the threshold as a factor (NaN if
 	// unknown). Each is nil or has one element per row.

@@ -19,7 +19,7 @@ var sample = Page{
 		{Title: "Empty table", Columns: []string{"a", "b"}},
 		{Title: "Long names", Lines: Lines{{"restart after a clean stop", strings.Repeat("word ", 20)}}},
 		{
-			Title: "Servers", Columns: []string{"server", "#up", "#memory in use", "#unapplied messages", "#catching-up replicas", "response"}, Rest: "… and 1 more row",
+			Title: "Servers", Columns: []string{"server", "#up", "#memory in use", "#unapplied messages", "#catching-up replicas", "response"}, Footnote: "… and 1 more row",
 			Rows: [][]string{{"nats-0", "9 s", "86.6 MiB", "1,200", "3", "a response that is long enough to be wrapped inside its column"}},
 		},
 		{Title: "Over time", Strip: Strip{Start: time.Date(2026, 12, 1, 6, 30, 0, 0, time.UTC), Step: time.Minute, Rows: []StripRow{{"no-quorum", []int64{1, 0, 8}}}}},
@@ -134,7 +134,7 @@ func TestEscaping(t *testing.T) {
 	const untrusted = "\x1b[31mred\x07\u202e<b>@octocat|`<i>@octocat\x1b`"
 	for _, format := range []string{"text", "markdown", "html", "json"} {
 		got := render(t, format, Page{Lines: Lines{{untrusted, untrusted}, {untrusted, untrusted}}, Parts: []Part{
-			{Title: untrusted, Text: untrusted, Lines: Lines{{untrusted, untrusted}}, Columns: []string{untrusted, untrusted}, Rows: [][]string{{untrusted, untrusted}}, Rest: untrusted, Strip: Strip{Rows: []StripRow{{untrusted, []int64{1}}}}},
+			{Title: untrusted, Text: untrusted, Lines: Lines{{untrusted, untrusted}}, Columns: []string{untrusted, untrusted}, Rows: [][]string{{untrusted, untrusted}}, Footnote: untrusted, Strip: Strip{Rows: []StripRow{{untrusted, []int64{1}}}}},
 		}})
 		if format == "markdown" { // code spans need no escaping
 			got = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`").ReplaceAllString(got, "")

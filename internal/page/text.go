@@ -74,8 +74,8 @@ func (out *printer) writePage(p Page) {
 		if len(part.Rows) > 0 {
 			out.writeTable(part)
 		}
-		if part.Rest != "" {
-			out.writeWrapped("", 0, part.Rest)
+		if part.Footnote != "" {
+			out.writeWrapped("", 0, part.Footnote)
 		}
 		for _, line := range part.Strip.lines() {
 			fmt.Fprintln(out, line)

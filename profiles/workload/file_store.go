@@ -27,8 +27,8 @@ func (u FileStoreUse) Required() units.Size { return max(u.Reserved, u.Full) }
 func (w Workload) FileStoreUse() FileStoreUse {
 	use := FileStoreUse{Reserved: Sum(w, StreamGroup.Reserved)}
 	for _, g := range w.Streams {
-		peak, _ := g.PeakSize()
-		steady, _ := g.FullSize()
+		peak, _ := g.PeakSize()   // 0 for streams without limits
+		steady, _ := g.FullSize() // 0 for streams without limits
 		use.Full += peak
 		use.Backlog += peak - steady
 	}

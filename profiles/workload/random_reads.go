@@ -81,7 +81,7 @@ func (g StreamGroup) overwriteRate() float64 {
 	if g.Config.Kind() != KindKV {
 		return 0
 	}
-	atLimits, _ := g.LimitSize()
+	atLimits, _ := g.LimitSize() // always known, since the keys limit a bucket
 	bucketSize := max(atLimits, g.Stored)
 	presentShare := min(1, float64(bucketSize)/g.fullHistoryBytes())
 	return g.Rate * presentShare
@@ -125,7 +125,7 @@ func (s Server) randomReads(g StreamGroup) RandomReads {
 		return RandomReads{}
 	}
 	blockBytes := float64(s.loadedBlockSize(g))
-	workingSet, _ := g.WorkingSetSize()
+	workingSet, _ := g.WorkingSetSize() // larger than any memory if unknown
 	oneBlockPerStream := blockBytes * float64(g.Count)
 	return RandomReads{
 		Gets:       g.ServerGetRate(),

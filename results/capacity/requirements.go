@@ -154,7 +154,7 @@ func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
 func peakDemand(w workload.Workload) workload.Demand {
 	quieter := w.Clone()
 	for i, g := range quieter.Streams {
-		size, _ := g.FullSize()
+		size, _ := g.FullSize() // 0 for streams without limits
 		if g.StaysInPageCache() && size > 0 {
 			// At this rate, a message is written back just before it is deleted.
 			factor := float64(size-1) / g.KeptBytes(workload.WritebackAge)
@@ -332,7 +332,7 @@ func (s sizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
 // up.
 func (s sizing) backlogNeed(load float64) Need {
 	written := workload.Sum(s.workload, func(g workload.StreamGroup) float64 {
-		peak, _ := g.PeakSize()
+		peak, _ := g.PeakSize() // 0 for streams without limits
 		switch {
 		case !g.Config.RemovesOnAck():
 			return 0

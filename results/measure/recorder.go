@@ -38,7 +38,7 @@ type Shard struct {
 	width         int64 // of a slice, nanoseconds
 	currentStart  int64 // of the current slice, nanoseconds since the start of the round
 	current       int   // the slice of the last operation
-	latest        int   // the highest slice in use
+	lastSlice     int   // the highest slice in use
 	clamped       int64
 
 	bins   [fineBuckets]uint32
@@ -115,7 +115,7 @@ func (s *Shard) slice(end int64) *denseSlice {
 		}
 		s.current = int(end / s.width)
 		s.currentStart = int64(s.current) * s.width
-		s.latest = max(s.latest, s.current)
+		s.lastSlice = max(s.lastSlice, s.current)
 	}
 	return &s.slices[s.current]
 }
@@ -171,7 +171,7 @@ func (s *Shard) distribution() *Distribution {
 	d.max = s.max
 	d.sum = s.sum
 	d.width = s.width
-	for i := range s.latest + 1 {
+	for i := range s.lastSlice + 1 {
 		if sparse := s.slices[i].sparse(i); sparse.count > 0 {
 			d.slices = append(d.slices, sparse)
 		}

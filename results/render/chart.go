@@ -197,7 +197,7 @@ func (c *chart) table() page.Part {
 	xs := c.distinctX()
 	pointsPerRow := len(xs)/maxChartRows + 1
 	if pointsPerRow > 1 {
-		p.Rest = "Each row has the highest values until the next row."
+		p.Footnote = "Each row has the highest values until the next row."
 	}
 	for points := range slices.Chunk(xs, pointsPerRow) {
 		from, to := points[0], points[len(points)-1]

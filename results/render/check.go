@@ -81,7 +81,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
 	servers := r.serversPart()
 	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover", "metric")
-	thresholds.Rest = strings.TrimSpace(thresholds.Rest + " Not tested: " + r.describeNotTested())
+	thresholds.Footnote = strings.TrimSpace(thresholds.Footnote + " Not tested: " + r.describeNotTested())
 	if r.Run.ChecksCluster() {
 		thresholds.Title = "Steady state"
 		servers = withTitle(servers, "Latency by leader (p50/max, ms)", "server")
@@ -156,7 +156,7 @@ func (r Check) otherMeasurementsPart(atLoad string) page.Part {
 		return slices.ContainsFunc(findings, func(f evaluate.Finding) bool { return f.Metric() == m && f.Value != nil })
 	}
 	p := measurementsPart("Other measurements" + atLoad)
-	p.Rest += " The names are those of --threshold."
+	p.Footnote += " The names are those of --threshold."
 	addMeasurements(&p, r.Run.Rounds, inSummary)
 	return p
 }

@@ -325,7 +325,7 @@ func (c *chart) addCapacity(measured evaluate.Capacity, format func(float64) str
 func (r Check) marginsPart() page.Part {
 	p := page.Part{
 		Title: "Margin to each threshold", Columns: []string{"metric", "#result", "#threshold"}, KeepTogether: true,
-		Rest: "A bar to the left of the line is a missed threshold.",
+		Footnote: "A bar to the left of the line is a missed threshold.",
 	}
 	add := func(outcome evaluate.Outcome, margin float64, cells ...string) {
 		p.Rows = append(p.Rows, cells)

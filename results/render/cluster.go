@@ -69,7 +69,7 @@ func (r Check) serversPart() page.Part {
 	p := page.Part{
 		KeepTogether: true,
 		Columns:      []string{"LEADER (p50/max, ms)", "#round trip", "#write", "#fsync delay", "#publish ack"},
-		Rest:         "Fsync delay is what an fsync on the leader adds to a replicated write.",
+		Footnote:     "Fsync delay is what an fsync on the leader adds to a replicated write.",
 	}
 	for _, name := range r.Run.Cluster.Servers {
 		row := []string{"  " + name}

@@ -198,7 +198,7 @@ func (c Comparison) addLatencyColumns(p *page.Part) {
 		}
 	}
 	if len(titles) > 0 {
-		p.Rest = "p99 in ms: " + strings.Join(titles, ", ") + footnote
+		p.Footnote = "p99 in ms: " + strings.Join(titles, ", ") + footnote
 	}
 }
 
@@ -307,7 +307,7 @@ func (c Comparison) changeTable() page.Part {
 		p.Rows = append(p.Rows, row)
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = "noise: the changes that the variation within these runs can explain"
+	p.Footnote = "noise: the changes that the variation within these runs can explain"
 	return p
 }
 

@@ -77,7 +77,7 @@ func compositionParts(rec *results.Recording, figures *chartSet) (parts []page.P
 // part returns the composition as a table with a total row. It shows each server's memory over time as a
 // chart, or as a sparkline in a format without charts.
 func (c composition) part(figures *chartSet) page.Part {
-	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Rest: compositionLegend}
+	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Footnote: compositionLegend}
 	totals := []string{"Total"}
 	var charts []*chart
 	for _, column := range c.columns {

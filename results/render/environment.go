@@ -181,7 +181,7 @@ func describeGroup(g workload.StreamGroup) string {
 	if g.AtomicBatch > 0 {
 		parts = append(parts, "atomic batches of "+units.Comma(int64(g.AtomicBatch)))
 	}
-	size, _ := g.FullSize()
+	size, _ := g.FullSize() // 0 for streams without limits
 	if size > 0 {
 		parts = append(parts, formatBytes(int64(size))+" stored")
 	}

@@ -167,7 +167,7 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		p.Rows = append(p.Rows, []string{name, required, formatMeasured(h), formatHeadroomRatio(h), limit})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
-	p.Rest = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +
+	p.Footnote = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +
 		"and at the limit it fails. Both are estimates for the volume alone: servers may run out of CPUs first. " +
 		"storebench plan runs higher loads."
 	return p

@@ -119,12 +119,14 @@ func (r Check) junitCase(class string, f evaluate.Finding, o Options) junit.Test
 	}
 	status := f.Outcome.Status()
 	result := &junit.Result{Message: sanitize(d.oneLine()), Type: status.String(), Data: sanitize(details)}
+	failsAsWarning := f.Outcome == evaluate.Warned && o.WarningsFail
+	undecidedFails := f.Outcome == evaluate.Undecided && o.WarningsFail
 	switch {
 	case r.wasSkipped(f):
 		c.Skipped = &junit.Result{Message: "step skipped"}
-	case f.Outcome == evaluate.Failed, f.Outcome == evaluate.Warned && o.WarningsFail:
+	case f.Outcome == evaluate.Failed, failsAsWarning:
 		c.Failure = result
-	case status == results.Inconclusive, status == results.Warn && o.WarningsFail:
+	case status == results.Inconclusive, undecidedFails:
 		c.Error = result
 	case f.Outcome == evaluate.Undecided:
 		result.Message = "undecided: " + result.Message

@@ -100,7 +100,7 @@ func (r Check) latencyPart() page.Part {
 		p.Rows = append(p.Rows, row)
 		p.RowStatus = append(p.RowStatus, status)
 	}
-	p.Rest = strings.Join(r.latencyFootnotes(operations), " ")
+	p.Footnote = strings.Join(r.latencyFootnotes(operations), " ")
 	return p
 }
 

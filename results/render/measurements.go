@@ -16,7 +16,7 @@ import (
 func measurementsPart(title string, settings ...string) page.Part {
 	return page.Part{
 		Title: title, Columns: append(settings, "metric", "#p50", "#p99", "#max", "#samples"), KeepTogether: true,
-		Rest: "A metric with one value per round has their median under p50.",
+		Footnote: "A metric with one value per round has their median under p50.",
 	}
 }
 
@@ -32,7 +32,7 @@ func addMeasurements(
 			readings := ofMetric.Of(subject)
 			p.Rows = append(p.Rows, slices.Concat(settings, []string{name}, measurementCells(m, readings)))
 			if lost := readings.Merged().DescribeLost(); lost != "" {
-				p.Rest += fmt.Sprintf(" %s: %s.", withDetail(name, strings.Join(settings, ", ")), lost)
+				p.Footnote += fmt.Sprintf(" %s: %s.", withDetail(name, strings.Join(settings, ", ")), lost)
 			}
 		}
 	}

@@ -113,7 +113,7 @@ func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []s
 				c.Fanout, units.Plural(int(maxFanout), "consumer"))
 		}
 	}
-	sizeAtLimits, _ := g.LimitSize()
+	sizeAtLimits, _ := g.LimitSize() // 0 for streams without limits
 	storedIsGiven := g.Stored > 0
 	switch {
 	case storedIsGiven && g.Stored < g.Reserved():

@@ -93,7 +93,7 @@ func (r Plan) trialsPart() page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
-	p.Rest = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
+	p.Footnote = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
 		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
 		"Warnings about the idle volume do not count here.",
 		formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds))
@@ -102,7 +102,7 @@ func (r Plan) trialsPart() page.Part {
 		p.RowStatus = append(p.RowStatus, t.Status.String())
 	}
 	if slices.ContainsFunc(trials, hitMachineLimit) {
-		p.Rest += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
+		p.Footnote += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
 	}
 	return p
 }
@@ -111,7 +111,7 @@ func (r Plan) trialsPart() page.Part {
 func (r Plan) syncPart(atWorkload string) page.Part {
 	p := page.Part{
 		Title: "Sync modes" + atWorkload, KeepTogether: true, Columns: append([]string{"sync"}, trialColumns...),
-		Rest: "With sync_interval: always, a power loss costs no acknowledged message. " +
+		Footnote: "With sync_interval: always, a power loss costs no acknowledged message. " +
 			"Otherwise it can cost those of the last interval, if it hits a majority of the replicas.",
 	}
 	for _, t := range r.Capacity.SyncModes {

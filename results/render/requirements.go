@@ -212,7 +212,7 @@ func (r Requirements) headline() string {
 func (r Requirements) needsParts() (deciding, lesser page.Part) {
 	columns := []string{"needed for", "#demand", "#required", "basis"}
 	deciding = page.Part{Title: "What decides (model for ext4)", Columns: columns, KeepTogether: true}
-	deciding.Rest = fmt.Sprintf("Demand is the steady load, or the store. Rates and latency have a margin of %.0f%%.",
+	deciding.Footnote = fmt.Sprintf("Demand is the steady load, or the store. Rates and latency have a margin of %.0f%%.",
 		100*(capacity.Margin-1))
 	lesser = page.Part{Title: "Lesser needs", Columns: columns, KeepTogether: true}
 	add := func(q volumetype.Quantity, required capacity.Requirement) {
@@ -245,7 +245,7 @@ func (r Requirements) recommendedPart() page.Part {
 		return page.BulletList(title, "None, based on published limits: spread the streams over more servers.")
 	}
 	p := r.volumesTable(title, recommended)
-	p.Rest = strings.TrimSpace(p.Rest + " One type per vendor that has one; -v lists the others.")
+	p.Footnote = strings.TrimSpace(p.Footnote + " One type per vendor that has one; -v lists the others.")
 	return p
 }
 
@@ -270,7 +270,7 @@ func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page
 	if r.FsyncLatency.Required > 0 {
 		legend = append(legend, "Vendors publish no fsync latency, so any of these may miss that requirement.")
 	}
-	p.Rest = strings.Join(legend, " ")
+	p.Footnote = strings.Join(legend, " ")
 	return p
 }
 

@@ -86,7 +86,7 @@ func settingName(w workload.Workload, field string) string {
 // from what the user has stated.
 func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
 	storedSetting := settingName(w, "stored")
-	size, _ := g.PeakSize()
+	size, _ := g.PeakSize() // 0 for streams without limits
 	basis := g.SizeBasis()
 	isQueue := g.Config.RemovesOnAck()
 	keysAssumed := g.Keys == 0

@@ -35,7 +35,7 @@ func (r Requirements) restartPart() page.Part {
 	if r.hasWarmup() {
 		sentences = append(sentences, "Warm-up is the max wait of a get or put after a reboot.")
 	}
-	p.Rest = strings.Join(sentences, " ")
+	p.Footnote = strings.Join(sentences, " ")
 	return p
 }
 

@@ -259,7 +259,7 @@ func (r Check) thresholdsPart() page.Part {
 	}
 	footnotes = append(footnotes, r.randomReadFootnotes()...)
 	footnotes = append(footnotes, r.fullScanFootnote())
-	p.Rest = strings.Join(unique(footnotes), " ")
+	p.Footnote = strings.Join(unique(footnotes), " ")
 	return p
 }
 

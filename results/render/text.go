@@ -62,7 +62,7 @@ func (r Check) summaryLines(paint painter, detail Detail) (lines []string) {
 	rules.Columns[0] = strings.ToUpper(rules.Title)
 	for _, table := range []page.Part{r.latencyPart(), r.serversPart(), r.thresholdsPart(), rules} {
 		if len(table.Rows) > 0 {
-			lines = slices.Concat(lines, []string{""}, tableLines(table, paint), wrap("  ", table.Rest))
+			lines = slices.Concat(lines, []string{""}, tableLines(table, paint), wrap("  ", table.Footnote))
 		}
 	}
 	if r.showsOnlyLatencies() {
