@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// replay returns a function that yields the samples in turn, and then repeats the last one.
-func replay(samples []ioActivity) func() ioActivity {
+// sequenceOf returns a function that yields the samples in turn, and then repeats the last one.
+func sequenceOf(samples []ioActivity) func() ioActivity {
 	return func() ioActivity {
 		next := samples[0]
 		if len(samples) > 1 {
@@ -43,7 +43,7 @@ func TestAwaitStall(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				if got := awaitStall(ctx, replay(test.samples)); got != test.stalled {
+				if got := awaitStall(ctx, sequenceOf(test.samples)); got != test.stalled {
 					t.Errorf("awaitStall() = %v, want %v", got, test.stalled)
 				}
 			})
@@ -74,7 +74,7 @@ func TestAwaitProgress(t *testing.T) {
 				done := make(chan struct{})
 				write := time.AfterFunc(test.write, func() { close(done) })
 				defer write.Stop()
-				if _, hung := awaitProgress(t.Context(), done, replay(test.samples)); hung != test.hung {
+				if _, hung := awaitProgress(t.Context(), done, sequenceOf(test.samples)); hung != test.hung {
 					t.Errorf("hung = %v, want %v", hung, test.hung)
 				}
 			})
