@@ -48,8 +48,9 @@ type Config struct {
 	Clock Clock // nil means NewClock()
 	// Counter counts the successful operations, including those of the warm-up. Run starts and stops it.
 	Counter activity.Counter
-	// Started, if set, is called before the first operation with the time from which the Pacer counts.
-	Started func(time.Time)
+	// AwaitStart, if set, returns the time from which the Pacer counts, which must not be in the future. Run
+	// calls it after allocating its memory. It may block, so that several loads can start together.
+	AwaitStart func() time.Time
 	// Observe, if set, is called by the worker after each successful measured operation, but never
 	// after Run has returned. from and end delimit the response time, relative to the end of the
 	// warm-up; in closed loop from may be negative. Observe must not block, and should not allocate.
@@ -78,9 +79,7 @@ func Run(ctx context.Context, cfg Config, op func(worker int, n int64) error) (O
 	}
 
 	r := newRun(cfg, op)
-	if cfg.Started != nil {
-		cfg.Started(time.Now().Add(-r.now()))
-	}
+	r.awaitStart()
 	stopCounter := cfg.Counter.Start()
 	activeRuns.Add(1)
 	stopWatchingCtx := context.AfterFunc(ctx, r.cancel)
@@ -157,7 +156,7 @@ type run struct {
 // maxShards limits the memory for histograms, at half a megabyte per shard. Further workers share shards.
 const maxShards = 64
 
-// newRun allocates a run and its workers. The run's time starts when newRun returns.
+// newRun allocates a run and its workers.
 func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	r := &run{
 		clock:    cfg.Clock,
@@ -176,8 +175,18 @@ func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	r.canceledAt.Store(math.MaxInt64)
 	r.running.Store(int64(cfg.Workers))
 	r.createWorkers()
-	r.start = r.clock.Now()
 	return r
+}
+
+// awaitStart sets the start of the run: the present, or the time that Config.AwaitStart returns.
+func (r *run) awaitStart() {
+	if r.cfg.AwaitStart == nil {
+		r.start = r.clock.Now()
+		return
+	}
+	start := r.cfg.AwaitStart()
+	elapsed := time.Since(start)
+	r.start = r.clock.Now() - elapsed
 }
 
 // createWorkers creates the recorders and the workers, and assigns the shards to the workers in turn.

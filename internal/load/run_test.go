@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -470,6 +471,27 @@ func TestClosedLoopLimit(t *testing.T) {
 		})
 		if err != nil || out.Done != 12 || out.Elapsed != 3*time.Second {
 			t.Errorf("%d operations in %v, error %v; want 12 in 3s", out.Done, out.Elapsed, err)
+		}
+	})
+}
+
+// The schedule counts from the time that AwaitStart returns, even if the run resumes later.
+func TestAwaitStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now().Add(time.Minute)
+		cfg := Config{Workers: 1, Pacer: Open{Rate: 1}, Duration: 3 * time.Second}
+		cfg.AwaitStart = func() time.Time {
+			time.Sleep(time.Until(start) + 500*ms)
+			return start
+		}
+		var sent []time.Duration
+		mustRun(t, t.Context(), cfg, func(int, int64) error {
+			sent = append(sent, time.Since(start))
+			return nil
+		})
+		want := []time.Duration{500 * ms, time.Second, 2 * time.Second}
+		if !slices.Equal(sent, want) {
+			t.Errorf("operations ran at %v, want %v", sent, want)
 		}
 	})
 }

@@ -95,10 +95,10 @@ func (g *group) keepSeeded(ctx context.Context) {
 	}
 }
 
-// getAll runs the gets of one group. It calls started before the first get.
-func (c *check) getAll(ctx context.Context, g *group, started func(time.Time)) error {
+// getAll runs the gets of one group. It calls awaitStart before the first get.
+func (c *check) getAll(ctx context.Context, g *group, awaitStart awaitStartFunc) error {
 	get := func(n int64, due time.Time) { c.get(g, n, due) }
-	return c.runOpenLoop(ctx, max(g.GetRate, minGetRate), &g.gets.latency, started, get)
+	return c.runOpenLoop(ctx, max(g.GetRate, minGetRate), &g.gets.latency, awaitStart, get)
 }
 
 // get sends get n of a group, and records its latency from the time at which it was due.

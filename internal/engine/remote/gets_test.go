@@ -34,7 +34,7 @@ func TestGets(t *testing.T) {
 	must(t, err)
 	for name, want := range map[string]int64{"idle": 10, "events": 200, "jobs": 0, "kv": 100} {
 		gets := run.Rounds.Readings(metrics.Get).Of(name).Merged()
-		if gets.Count() < want*8/10 || gets.Count() > want || gets.Lost() > 0 {
+		if gets.Count() != want || gets.Lost() > 0 {
 			t.Errorf("group %s had %d gets and lost %d, want %d", name, gets.Count(), gets.Lost(), want)
 		}
 	}

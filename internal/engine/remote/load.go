@@ -40,29 +40,25 @@ func (c *check) warmup() time.Duration {
 func (c *check) measure(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
-	// The first load to start fixes the schedule of the rounds, and starts the watchers.
-	var first sync.Once
 	started := func(now time.Time) {
-		first.Do(func() {
-			c.rounds = newSchedule(now, c.warmup(), c.duration)
-			c.watchServers(watching, &watchers)
-			watchers.Go(func() { c.supervise(watching) })
-			if c.req.ObserveLive != nil {
-				watchers.Go(func() { c.meter.Watch(watching, c.req.ObserveLive) })
-			}
-		})
+		c.rounds = newSchedule(now, c.warmup(), c.duration)
+		c.watchServers(watching, &watchers)
+		watchers.Go(func() { c.supervise(watching) })
+		if c.req.ObserveLive != nil {
+			watchers.Go(func() { c.meter.Watch(watching, c.req.ObserveLive) })
+		}
 	}
-	var loads errgroup.Group
+	var loads []loadFunc
 	for _, g := range c.groups {
 		if g.Rate > 0 {
-			loads.Go(func() error { return c.publishAll(ctx, g, started) })
+			loads = append(loads, func(awaitStart awaitStartFunc) error { return c.publishAll(ctx, g, awaitStart) })
 		}
 		if g.GetRate > 0 {
-			loads.Go(func() error { return c.getAll(ctx, g, started) })
+			loads = append(loads, func(awaitStart awaitStartFunc) error { return c.getAll(ctx, g, awaitStart) })
 			watchers.Go(func() { g.keepSeeded(watching) })
 		}
 	}
-	err := loads.Wait()
+	err := runTogether(loads, started)
 	if loadStarted := !c.rounds.start.IsZero(); loadStarted {
 		sinceWarmup := max(0, time.Since(c.rounds.start))
 		c.run.Cluster.Seconds = min(sinceWarmup, c.duration).Seconds()
@@ -75,6 +71,40 @@ func (c *check) measure(ctx context.Context) error {
 	return err
 }
 
+// loadFunc runs the publishes or the gets of one group. It calls awaitStart when it is ready to send.
+type loadFunc func(awaitStart awaitStartFunc) error
+
+// awaitStartFunc blocks until every load is ready, and returns their common start time.
+type awaitStartFunc func() time.Time
+
+// runTogether runs the loads concurrently, and returns the first error. It calls started once with their start
+// time, before any of them sends a request.
+//
+// The loads share one schedule of rounds. If one started later than the others, its last requests would be due
+// after the last round, and would count neither as answered nor as lost.
+func runTogether(loads []loadFunc, started func(time.Time)) error {
+	var preparing sync.WaitGroup
+	preparing.Add(len(loads))
+	start := sync.OnceValue(func() time.Time {
+		now := time.Now()
+		started(now)
+		return now
+	})
+	var running errgroup.Group
+	for _, run := range loads {
+		running.Go(func() error {
+			ready := sync.OnceFunc(preparing.Done)
+			defer ready() // a load that fails before its start must not block the others
+			return run(func() time.Time {
+				ready()
+				preparing.Wait()
+				return start()
+			})
+		})
+	}
+	return running.Wait()
+}
+
 // drain waits up to drainTime for the outstanding deliveries. It also waits after an abort, because messages
 // in flight would otherwise count as lost.
 func (c *check) drain() {
@@ -84,19 +114,19 @@ func (c *check) drain() {
 	}
 }
 
-// publishAll runs the publishes of one group. It calls started before the first publish.
-func (c *check) publishAll(ctx context.Context, g *group, started func(time.Time)) error {
+// publishAll runs the publishes of one group. It calls awaitStart before the first publish.
+func (c *check) publishAll(ctx context.Context, g *group, awaitStart awaitStartFunc) error {
 	acks := c.meter.Counter(activity.Messages, g.BatchSize())
 	stopMeter := acks.Start()
 	defer stopMeter()
 	publish := func(n int64, due time.Time) { c.publish(g, n, due, acks) }
-	return c.runOpenLoop(ctx, g.PublishRate(), &g.ack, started, publish)
+	return c.runOpenLoop(ctx, g.PublishRate(), &g.ack, awaitStart, publish)
 }
 
 // runOpenLoop calls send rate times per second, with the number of the request and the time at which it was
 // due. On a live account, the rate rises gradually. Requests that were never sent are added to latency.
 func (c *check) runOpenLoop(
-	ctx context.Context, rate float64, latency *series, started func(time.Time), send func(n int64, due time.Time),
+	ctx context.Context, rate float64, latency *series, awaitStart awaitStartFunc, send func(n int64, due time.Time),
 ) error {
 	// There are enough workers to keep the rate even if every request times out.
 	inFlight := math.Ceil(rate * jsload.PublishTimeout.Seconds())
@@ -111,9 +141,9 @@ func (c *check) runOpenLoop(
 		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
 	}
 	var begin time.Time
-	config.Started = func(now time.Time) {
-		begin = now
-		started(now)
+	config.AwaitStart = func() time.Time {
+		begin = awaitStart()
+		return begin
 	}
 	out, err := load.Run(ctx, config, func(_ int, n int64) error {
 		due, _ := config.Pacer.Due(n)

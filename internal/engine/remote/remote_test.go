@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -675,9 +674,9 @@ func TestCheckWithSeveralGroups(t *testing.T) {
 	}
 	for _, g := range run.Workload.Streams {
 		acks := run.Rounds.Readings(metrics.PublishAck).Of(g.Name).Merged()
-		got, want := float64(acks.Count()+acks.Failed+acks.Missed), g.Rate*MinDuration.Seconds()
-		if math.Abs(got-want) > want/10 {
-			t.Errorf("group %s had %g publishes, want %g", g.Name, got, want)
+		want := int64(g.Rate * MinDuration.Seconds())
+		if got := acks.Attempted(); got != want {
+			t.Errorf("group %s had %d publishes, want %d", g.Name, got, want)
 		}
 	}
 }

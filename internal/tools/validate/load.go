@@ -202,7 +202,10 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 	var start time.Time
 	pacer := load.Open{Rate: g.PublishRate()}
 	config := load.Config{Workers: 1 + int(pacer.Rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour}
-	config.Started = func(now time.Time) { start = now }
+	config.AwaitStart = func() time.Time {
+		start = time.Now()
+		return start
+	}
 	_, _ = load.Run(ctx, config, func(_ int, n int64) error { // it ends with the error of ctx
 		offset, _ := pacer.Due(n)
 		due := start.Add(offset)
