@@ -18,10 +18,10 @@ type Outcome struct {
 	Elapsed time.Duration
 	// Response holds the latencies from the scheduled start, including the wait for a free worker,
 	// and the counts of failed, missed and unfinished operations. Its timestamps are relative to
-	// the end of the warm-up.
+	// the end of the warm-up. With Config.CountOnly, it has only those counts.
 	Response *measure.Distribution
 	// SchedDelay holds the delays from waking an idle worker late. The machine causes them, so they are
-	// excluded from Response. It is nil in closed loop.
+	// excluded from Response. It is nil in closed loop and with Config.CountOnly.
 	SchedDelay *measure.Distribution
 	// FirstError is the earliest error of an operation.
 	FirstError error
@@ -29,8 +29,11 @@ type Outcome struct {
 
 // outcome combines the workers' results. It must be called after abandon, with the time of that call.
 func (r *run) outcome(abandonedAt time.Duration) Outcome {
-	out := Outcome{Response: r.response.Distribution(), FirstError: r.firstError()}
-	if !r.closedLoop {
+	out := Outcome{Response: &measure.Distribution{}, FirstError: r.firstError()}
+	if r.response != nil {
+		out.Response = r.response.Distribution()
+	}
+	if r.schedDelay != nil {
 		out.SchedDelay = r.schedDelay.Distribution()
 	}
 	lastEnd := r.warmup

@@ -46,6 +46,9 @@ type Config struct {
 	// After that, they count as missed or unfinished. Zero waits until ctx is done.
 	Grace time.Duration
 	Clock Clock // nil means NewClock()
+	// CountOnly makes Run count the operations without recording their latencies. For a caller that records its
+	// own, this saves 1 MB per worker in open loop, up to maxShards.
+	CountOnly bool
 	// Counter counts the successful operations, including those of the warm-up. Run starts and stops it.
 	Counter activity.Counter
 	// AwaitStart, if set, returns the time from which the Pacer counts, which must not be in the future. Run
@@ -145,7 +148,7 @@ type run struct {
 	cfg     Config
 	workers []*worker
 
-	response, schedDelay *measure.Recorder
+	response, schedDelay *measure.Recorder // nil with CountOnly; schedDelay is also nil in closed loop
 
 	canceledAt atomic.Int64  // MaxInt64 until ctx is done
 	running    atomic.Int64  // workers that have not returned
@@ -174,7 +177,12 @@ func newRun(cfg Config, op func(worker int, n int64) error) *run {
 	_, r.closedLoop = cfg.Pacer.(Closed)
 	r.canceledAt.Store(math.MaxInt64)
 	r.running.Store(int64(cfg.Workers))
-	r.createWorkers()
+	for i := range cfg.Workers {
+		r.workers = append(r.workers, &worker{run: r, id: i})
+	}
+	if !cfg.CountOnly {
+		r.createRecorders()
+	}
 	return r
 }
 
@@ -189,24 +197,23 @@ func (r *run) awaitStart() {
 	r.start = r.clock.Now() - elapsed
 }
 
-// createWorkers creates the recorders and the workers, and assigns the shards to the workers in turn.
-func (r *run) createWorkers() {
+// createRecorders creates the recorders, and assigns their shards to the workers in turn.
+func (r *run) createRecorders() {
 	shards := min(r.cfg.Workers, maxShards)
 	r.response = measure.NewRecorder(shards, r.cfg.Duration)
 	if !r.closedLoop {
 		r.schedDelay = measure.NewRecorder(shards, r.cfg.Duration)
 	}
 	locks := make([]sync.Mutex, shards)
-	for i := range r.cfg.Workers {
+	for i, w := range r.workers {
 		shard := i % shards
-		w := &worker{run: r, id: i, response: r.response.Shard(shard)}
+		w.response = r.response.Shard(shard)
 		if !r.closedLoop {
 			w.schedDelay = r.schedDelay.Shard(shard)
 		}
 		if r.cfg.Workers > shards {
 			w.shardMu = &locks[shard]
 		}
-		r.workers = append(r.workers, w)
 	}
 }
 

@@ -495,3 +495,18 @@ func TestAwaitStart(t *testing.T) {
 		}
 	})
 }
+
+func TestCountOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// The worker completes an operation every 300 ms: six in 2 s, with a seventh unfinished.
+		cfg := Config{Workers: 1, Pacer: Open{Rate: 10}, Duration: time.Second, Grace: time.Second, CountOnly: true}
+		out := mustRun(t, t.Context(), cfg, sleepOp(300*ms))
+		if out.Done != 6 || out.Unfinished != 1 || out.Missed != 3 {
+			t.Errorf("done %d, unfinished %d, missed %d; want 6, 1 and 3", out.Done, out.Unfinished, out.Missed)
+		}
+		if out.Response.Count() != 0 || out.SchedDelay != nil {
+			t.Errorf("recorded %d latencies and scheduling delays %v, want none", out.Response.Count(), out.SchedDelay)
+		}
+		time.Sleep(time.Second) // for the unfinished operation
+	})
+}

@@ -33,8 +33,8 @@ type worker struct {
 	wokeAt     time.Duration // when the worker last woke from waiting for an operation
 	opsStarted int64         // in closed loop only
 
-	response, schedDelay *measure.Shard
-	shardMu              *sync.Mutex // guards the shards if they are shared; otherwise nil
+	response, schedDelay *measure.Shard // nil if the run has no such recorder
+	shardMu              *sync.Mutex    // guards the shards if they are shared; otherwise nil
 
 	done, failed        int64
 	consecutiveFailures int
@@ -144,7 +144,9 @@ func (w *worker) record(end time.Duration, err error) {
 		return
 	}
 	w.done++
-	w.recordLatency(end)
+	if w.response != nil {
+		w.recordLatency(end)
+	}
 	if w.observe != nil {
 		w.observe(w.id, w.responseStart-w.warmup, end-w.warmup)
 	}

@@ -136,6 +136,8 @@ func (c *check) runOpenLoop(
 		Warmup:   c.warmup(),
 		Duration: c.duration,
 		Grace:    jsload.PublishTimeout + time.Second,
+		// send records the latencies, by round.
+		CountOnly: true,
 	}
 	if c.req.AllowLive {
 		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}

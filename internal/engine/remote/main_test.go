@@ -12,7 +12,7 @@ import (
 // TestMain raises the default of -parallel, which is the number of CPUs. A check lasts at least MinDuration of
 // real time, and its light load leaves the CPUs mostly idle. The command line overrides this value.
 //
-// The race detector keeps the default. Under it, 16 checks saturate two CPUs and cannot send their load.
+// The race detector keeps the default, because it multiplies the CPU use, and the checks have timeouts.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "16"); err != nil {
 		log.Fatal(err)
