@@ -73,8 +73,9 @@ linters:
             - { pkg: storebench, desc: profiles are data }
         probes:
           list-mode: lax
-          files: ["**/probes/*.go", "!$test"]
+          files: ["**/probes/*.go", "**/probes/internal/**", "!$test"]
           allow:
+            - storebench/probes/internal
             - storebench/profiles/workload
             - storebench/results/measure
             - storebench/results/system

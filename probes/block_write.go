@@ -44,7 +44,7 @@ func (p *BlockWrite) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	semaphoreWaits := s.semaphoreWaitsAfter(env.Warmup)
 	start := time.Now().Add(env.Warmup)
 	out, runErr := env.timeCalls(ctx, p.Streams, func(i int) (time.Duration, error) {
-		return s.payloads.timeStoreMsg(s.stores[i], s.subjects[i])
+		return s.payloads.TimeStoreMsg(s.stores[i], s.subjects[i])
 	})
 	stats := sampler.Stop()
 	stats.Semaphore = semaphoreWaits()

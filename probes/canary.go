@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -57,7 +58,7 @@ func (p *Canary) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	var rounds measure.Rounds
 	collect := func(r measure.Round) { rounds = append(rounds, r) }
 	h := p.Watch(filepath.Join(env.Dir, "canary"), env.Device, collect)
-	_ = sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
+	_ = blocking.Sleep(ctx, env.Warmup+env.Duration) // cancellation is reported below
 	const aborted = false
 	err := h.Stop(aborted)
 	return rounds, errors.Join(context.Cause(ctx), err)

@@ -47,15 +47,12 @@ func maxResident(samples []memorySample) (peak int64) {
 	return peak
 }
 
-// maxSeriesLen is the max number of points in a time series, which keeps the result file small.
-const maxSeriesLen = 60
-
-// downsample divides the time of samples, which must not be empty, into at most maxSeriesLen equal intervals.
+// downsample divides the time of samples, which must not be empty, into at most measure.MaxSeriesLen equal intervals.
 // It returns the sample with the highest resident memory in each. An empty interval repeats the previous one.
 func downsample(samples []memorySample) (peaks []memorySample, interval time.Duration) {
 	begin := samples[0].at
 	span := samples[len(samples)-1].at.Sub(begin) + monitorInterval
-	count := int(min(maxSeriesLen, span/monitorInterval))
+	count := int(min(measure.MaxSeriesLen, span/monitorInterval))
 	interval = span / time.Duration(count)
 
 	peaks = make([]memorySample, count)

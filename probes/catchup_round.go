@@ -17,6 +17,7 @@ import (
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -75,7 +76,7 @@ func (c *catchupRound) fillHalf(ctx context.Context) error {
 	ackErr := make(chan error, 1)
 	go func() { ackErr <- c.awaitAcks(ctx, acks) }()
 	bytes := int64(c.StreamSize) / 2
-	messages := max(1, bytes/recordBytes(c.stream.Subject(0), c.stream.Group.Size))
+	messages := max(1, bytes/natsfs.RecordBytes(c.stream.Subject(0), int64(c.stream.Group.Size)))
 	publishErr := c.publishAsync(ctx, js, messages, acks)
 	close(acks)
 	if err := errors.Join(publishErr, <-ackErr); err != nil {
@@ -300,7 +301,7 @@ func (c *catchupRound) awaitCurrent(ctx context.Context) (testcluster.StreamStat
 		if err := c.checkAlive(ctx); err != nil {
 			return lastKnown, err
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := blocking.Sleep(ctx, pollInterval); err != nil {
 			return lastKnown, err
 		}
 	}
@@ -357,7 +358,7 @@ func (c *catchupRound) missingAfterWait(ctx context.Context, n *testcluster.Node
 		if missing == 0 || time.Now().After(deadline) {
 			return missing
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := blocking.Sleep(ctx, pollInterval); err != nil {
 			return missing
 		}
 	}

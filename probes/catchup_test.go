@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/testutil/workloadtest"
 	"storebench/probes"
 )
 
@@ -35,7 +36,7 @@ func TestCatchupFits(t *testing.T) {
 		"no space":         {func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
 	}
 	for name, test := range tests {
-		p, limits := &probes.Catchup{Workload: probes.OneGroup(), StreamSize: 1 << 30}, ample
+		p, limits := &probes.Catchup{Workload: workloadtest.OneGroup(), StreamSize: 1 << 30}, ample
 		test.change(&limits)
 		note := p.Fit(limits)
 		got := p.StreamSize.String()
@@ -50,7 +51,7 @@ func TestCatchupFits(t *testing.T) {
 
 // A catch-up runs one replicated stream, with the messages and consumers of the group with the most bytes.
 func TestCatchupTakesBusiestGroup(t *testing.T) {
-	w := probes.MixedGroups()
+	w := workloadtest.MixedGroups()
 	w.Streams[1].Rate = 200
 	load := (&probes.Catchup{Workload: w, StreamSize: 16 << 20}).Info().Load
 	g := load.Streams[0]

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -158,7 +159,7 @@ func (p *Cluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (measure
 			return rc.publishAtRate(ctx, group)
 		})
 	})
-	_ = sleep(ctx, rc.env.Warmup) // the load reports cancellation
+	_ = blocking.Sleep(ctx, rc.env.Warmup) // the load reports cancellation
 
 	sampler := rc.env.StartSampler(rc.pids()...)
 	start := time.Now()

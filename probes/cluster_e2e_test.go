@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 )
 
@@ -15,7 +16,7 @@ import (
 // should.
 func TestClusterWorkloads(t *testing.T) {
 	tests := map[string]struct {
-		change  Change
+		change  workloadtest.Change
 		removes bool
 	}{
 		"default": {},
@@ -40,7 +41,7 @@ func TestClusterWorkloads(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := clusterWith(OneGroup(small, test.change))
+			p := clusterWith(workloadtest.OneGroup(small, test.change))
 			rounds, states := runCluster(t, p, 2*time.Second)
 			var warnings []string
 			for _, r := range rounds {
@@ -71,7 +72,7 @@ func TestClusterWorkloads(t *testing.T) {
 
 // With sync always, the max rate is measured for each group whose acks wait for an fsync.
 func TestClusterMaxRateOfGroups(t *testing.T) {
-	w := MixedGroups()
+	w := workloadtest.MixedGroups()
 	w.Server.SyncInterval, w.Streams[0].Config.PersistMode = workload.SyncAlways, workload.PersistAsync
 	rounds, _ := runCluster(t, clusterWith(w), time.Second)
 	rates := rounds.Readings(metrics.PublishRate)

@@ -14,6 +14,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/nats/testcluster"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -61,7 +62,7 @@ func (rc *raftCluster) startTargetMonitor(ctx context.Context, forceMaintenance 
 		m.loops.Go(func() {
 			for turn := 0; ; turn++ {
 				fn(ctx, turn)
-				if err := sleep(loopsCtx, pause); err != nil {
+				if err := blocking.Sleep(loopsCtx, pause); err != nil {
 					return
 				}
 			}

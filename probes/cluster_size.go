@@ -58,7 +58,7 @@ func publishBytes(g workload.StreamGroup) float64 {
 	if rewritesBlocks {
 		copies++
 	}
-	consumerEntries := 2 * readersPerMessage(g) // a delivery and an ack
+	consumerEntries := 2 * g.ReadersPerMessage() // a delivery and an ack
 	perMessage := copies*float64(g.Size+overhead) + consumerEntries*overhead
 	return float64(g.BatchSize()) * perMessage
 }
@@ -206,7 +206,7 @@ func clusterCPUs(w workload.Workload, waitsForFsync bool) float64 {
 		messagesPerCPU = syncAlwaysMessagesPerCPU
 	}
 	return workload.Sum(w, func(g workload.StreamGroup) float64 {
-		messageRate := g.Rate * (1 + readersPerMessage(g)) // publishes and deliveries
+		messageRate := g.Rate * (1 + g.ReadersPerMessage()) // publishes and deliveries
 		ratePerCPU := min(messagesPerCPU, clusterBytesPerCPU/float64(g.Size))
 		return messageRate / ratePerCPU
 	})

@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/testcluster"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -30,7 +31,7 @@ func sizeOf(g group) fitted { return fitted{g.Rate, g.EraseRate, g.Count, g.Cons
 func TestClusterFit(t *testing.T) {
 	tests := []struct {
 		name     string
-		change   Change
+		change   workloadtest.Change
 		limits   Limits
 		want     fitted
 		wantNote bool
@@ -66,7 +67,7 @@ func TestClusterFit(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			p := clusterWith(OneGroup(test.change))
+			p := clusterWith(workloadtest.OneGroup(test.change))
 			note := p.Fit(test.limits)
 			if got := sizeOf(p.Workload.Streams[0]); got != test.want {
 				t.Errorf("got %+v, want %+v", got, test.want)
@@ -84,12 +85,12 @@ func TestClusterFitsDefaultContainer(t *testing.T) {
 	always := func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }
 	many := func(g *group, _ *server) { g.Count, g.Rate, g.Consumers[0].Count = 1000, 50_000, 5000 }
 	for name, w := range map[string]workload.Workload{
-		"groups":                    MixedGroups(),
-		"many streams":              OneGroup(many),
-		"1 MiB":                     OneGroup(func(g *group, _ *server) { g.Size = 1 << 20 }),
-		"sync always":               OneGroup(always),
-		"sync always, many streams": OneGroup(always, many),
-		"sync always, 16 KiB":       OneGroup(always, func(g *group, _ *server) { g.Size = 16 << 10 }),
+		"groups":                    workloadtest.MixedGroups(),
+		"many streams":              workloadtest.OneGroup(many),
+		"1 MiB":                     workloadtest.OneGroup(func(g *group, _ *server) { g.Size = 1 << 20 }),
+		"sync always":               workloadtest.OneGroup(always),
+		"sync always, many streams": workloadtest.OneGroup(always, many),
+		"sync always, 16 KiB":       workloadtest.OneGroup(always, func(g *group, _ *server) { g.Size = 16 << 10 }),
 	} {
 		for _, cpus := range []float64{1, 2, 128} {
 			p := clusterWith(w)
@@ -103,7 +104,7 @@ func TestClusterFitsDefaultContainer(t *testing.T) {
 
 // The test clusters send no gets, so their recorded load must have none.
 func TestClusterLoadHasNoGets(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.GetRate = 10 })
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.GetRate = 10 })
 	for _, p := range []Probe{clusterWith(w), &Catchup{Workload: w}} {
 		if rate := p.Info().Load.GetRate(); rate != 0 {
 			t.Errorf("%T records %v gets/s", p, rate)
@@ -113,7 +114,7 @@ func TestClusterLoadHasNoGets(t *testing.T) {
 
 // Little space must not overstate the max rate, so a cluster that lacks it for enough publishes does not fit.
 func TestClusterKeepsMaxRateSample(t *testing.T) {
-	p := clusterWith(OneGroup(func(g *group, s *server) { g.Size, s.SyncInterval = 64<<10, workload.SyncAlways }))
+	p := clusterWith(workloadtest.OneGroup(func(g *group, s *server) { g.Size, s.SyncInterval = 64<<10, workload.SyncAlways }))
 	limits := Limits{Time: 7 * time.Second, PeerSpace: 29 << 20}
 	p.Fit(limits)
 	if p.shortage(limits) == "" {
@@ -123,7 +124,7 @@ func TestClusterKeepsMaxRateSample(t *testing.T) {
 
 // Every group keeps a stream and its share of the rate, and the caller's workload is not changed.
 func TestClusterFitsGroups(t *testing.T) {
-	w := MixedGroups()
+	w := workloadtest.MixedGroups()
 	p := clusterWith(w)
 	p.Fit(Limits{CPUs: 1})
 	// The 1,500 publishes and deliveries per second need 3 CPUs.
@@ -132,13 +133,13 @@ func TestClusterFitsGroups(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", g.Name, sizeOf(g), want)
 		}
 	}
-	if !reflect.DeepEqual(w, MixedGroups()) {
+	if !reflect.DeepEqual(w, workloadtest.MixedGroups()) {
 		t.Errorf("Fit changed its caller's workload to %+v", w)
 	}
 }
 
 func TestClusterRunsThreeReplicas(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.Replicas, g.Consumers[0].Config.Replicas = 5, 5 })
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.Replicas, g.Consumers[0].Config.Replicas = 5, 5 })
 	if g := clusterWith(w).Info().Load.Streams[0]; g.Replicas != 3 || g.Consumers[0].Config.Replicas != 0 {
 		t.Errorf("the cluster runs %+v, want 3 replicas of the streams and consumers", g)
 	}
@@ -147,7 +148,7 @@ func TestClusterRunsThreeReplicas(t *testing.T) {
 // The max rate is measured only if a group that publishes waits for fsyncs.
 func TestClusterDeclaresMaxRate(t *testing.T) {
 	for rate, want := range map[float64]bool{0: false, 10: true} {
-		w := OneGroup(func(g *group, s *server) {
+		w := workloadtest.OneGroup(func(g *group, s *server) {
 			g.Replicas, g.Config.PersistMode, s.SyncInterval = 1, workload.PersistAsync, workload.SyncAlways
 		})
 		w.Streams = append(w.Streams, group{Count: 1, Rate: rate, Size: 100, Replicas: 3})
@@ -159,7 +160,7 @@ func TestClusterDeclaresMaxRate(t *testing.T) {
 }
 
 func TestClusterDropsUnsupportedSettings(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.Config.PersistMode, g.AtomicBatch = workload.PersistAsync, 10 })
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.Config.PersistMode, g.AtomicBatch = workload.PersistAsync, 10 })
 	w.Streams = append(w.Streams, w.Streams[0])
 	for version, supported := range map[string]bool{"": true, "2.12.0": true, "2.11.9": false} {
 		spec := clusterWith(w).spec()
@@ -196,12 +197,12 @@ func runCluster(t *testing.T, p *Cluster, duration time.Duration) (measure.Round
 // Real servers run all groups at once, each with its own rate and settings.
 func TestClusterRunsGroups(t *testing.T) {
 	t.Parallel()
-	rounds, states := runCluster(t, clusterWith(MixedGroups()), time.Second)
+	rounds, states := runCluster(t, clusterWith(workloadtest.MixedGroups()), time.Second)
 	acks := rounds.Readings(metrics.PublishAck)
 	if got := acks.Subjects(); !slices.Equal(got, busyGroups) {
 		t.Fatalf("acks of %q, want %q", got, busyGroups)
 	}
-	for _, g := range MixedGroups().Streams {
+	for _, g := range workloadtest.MixedGroups().Streams {
 		if d := acks.Of(g.Name).Merged(); d.Count() != int64(g.Rate) || d.Lost() > 0 {
 			t.Errorf("%s: %d acks and %d lost in a second, want %v and 0", g.Name, d.Count(), d.Lost(), g.Rate)
 		}

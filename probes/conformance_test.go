@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/internal/units"
 	"storebench/probes"
 	"storebench/profiles/workload"
@@ -32,17 +33,17 @@ type (
 // variants returns small instances of each probe, by name. They take its different code paths, and each
 // probe has one named "defaults".
 func variants() map[string]map[string]probes.Probe {
-	small := func(change probes.Change) workload.Workload {
-		return probes.OneGroup(func(g *group, _ *server) { g.Consumers[0].Count, g.Stored = 3, 1<<20 }, change)
+	small := func(change workloadtest.Change) workload.Workload {
+		return workloadtest.OneGroup(func(g *group, _ *server) { g.Consumers[0].Count, g.Stored = 3, 1<<20 }, change)
 	}
-	stores := func(change probes.Change) probes.Stores {
+	stores := func(change workloadtest.Change) probes.Stores {
 		w := small(change)
 		g := w.Streams[0]
 		return probes.Stores{Server: w.Server, Streams: g.Count, Size: g.Size, Compression: g.Config.Compression}
 	}
-	emulator := func(change probes.Change) probes.Emulation { return probes.Emulation{Workload: small(change)} }
+	emulator := func(change workloadtest.Change) probes.Emulation { return probes.Emulation{Workload: small(change)} }
 	const startup = 5 * time.Minute
-	cluster := func(change probes.Change) probes.Probe {
+	cluster := func(change workloadtest.Change) probes.Probe {
 		return &probes.Cluster{
 			Workload: small(change), MaxStored: 32 << 20, Maintenance: true, StartupTimeout: startup,
 			Duration: time.Second, MaxRatePublishes: 4,
@@ -57,7 +58,7 @@ func variants() map[string]map[string]probes.Probe {
 		chacha = func(_ *group, s *server) { s.Cipher = workload.CipherChaCha }
 		full   = func(g *group, _ *server) { g.Stored, g.Consumers[0].Lag = 0, units.Duration(time.Hour) }
 		gets   = func(g *group, s *server) { g.GetRate, s.Memory = 20, 1<<20 }
-		mixed  = probes.Emulation{Workload: probes.MixedGroups()}
+		mixed  = probes.Emulation{Workload: workloadtest.MixedGroups()}
 	)
 	return map[string]map[string]probes.Probe{
 		"canary":     {"defaults": &probes.Canary{}},
@@ -167,10 +168,10 @@ func TestGob(t *testing.T) {
 }
 
 func TestRateLimited(t *testing.T) {
-	emulator := func(change probes.Change) probes.Emulation {
-		return probes.Emulation{Workload: probes.OneGroup(change)}
+	emulator := func(change workloadtest.Change) probes.Emulation {
+		return probes.Emulation{Workload: workloadtest.OneGroup(change)}
 	}
-	with := func(change probes.Change) probes.Probe { return &probes.Workload{Emulation: emulator(change)} }
+	with := func(change workloadtest.Change) probes.Probe { return &probes.Workload{Emulation: emulator(change)} }
 	twice := emulator(func(g *group, _ *server) { g.Rate = 6000 })
 	twice.Workload.Streams = append(twice.Workload.Streams, twice.Workload.Streams[0])
 	for name, tt := range map[string]struct {

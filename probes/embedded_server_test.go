@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"storebench/internal/testutil/workloadtest"
 )
 
 func TestServerWarnings(t *testing.T) {
@@ -50,7 +52,7 @@ func openStreams(t *testing.T) *storeSet {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	p := &BlockWrite{Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}}
+	p := &BlockWrite{Stores{Server: workloadtest.OneGroup().Server, Streams: 1, Size: 1 << 10}}
 	s, err := p.openStreams(t.Context(), &Env{Dir: dir})
 	if err != nil {
 		t.Fatal(err)

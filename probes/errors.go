@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"storebench/probes/internal/blocking"
 )
 
 // ErrAborted is returned with the measurements of a round that ended with writes in flight. The
 // worker must exit without removing its directory.
-var ErrAborted = errors.New("aborted with writes in flight")
+var ErrAborted = blocking.ErrAborted
 
 // joinErrors is like errors.Join, but keeps ErrAborted only if there is no other error, so that an abort
 // cannot hide a failure of the volume.

@@ -9,6 +9,8 @@ import (
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
+	"storebench/probes/internal/emulator"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -72,17 +74,17 @@ func (p *Failover) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.startLoad(ctx)
+	e.StartLoad(ctx)
 	rounds, err := p.measureUnderLoad(ctx, env, e, groupDirs)
-	return rounds, joinErrors(err, e.err(), e.close(ctx))
+	return rounds, joinErrors(err, e.Err(), e.Close(ctx))
 }
 
 // measureUnderLoad lets the load run for the time of a round, and then measures the storm and WriteFullState.
 // A phase that fails still returns its round, but is the last.
 func (p *Failover) measureUnderLoad(
-	ctx context.Context, env *Env, e *emulator, groupDirs []string,
+	ctx context.Context, env *Env, e *emulator.Emulator, groupDirs []string,
 ) (measure.Rounds, error) {
-	if err := sleep(ctx, env.Warmup+env.Duration); err != nil {
+	if err := blocking.Sleep(ctx, env.Warmup+env.Duration); err != nil {
 		return nil, err
 	}
 	var rounds measure.Rounds
@@ -93,21 +95,18 @@ func (p *Failover) measureUnderLoad(
 			return rounds, err
 		}
 	}
-	fullState, err := measureFullStateDuringSync(ctx, env, e.busiestStream().store)
+	fullState, err := measureFullStateDuringSync(ctx, env, e.BusiestStore())
 	return append(rounds, fullState), err
 }
 
 // measureElection runs an election storm that shares the I/O semaphore with the emulator's load.
 func (p *Failover) measureElection(
-	ctx context.Context, env *Env, e *emulator, groupDirs []string,
+	ctx context.Context, env *Env, e *emulator.Emulator, groupDirs []string,
 ) (measure.Round, error) {
-	sampler := env.StartSampler()
-	semaphoreBefore := e.server.SemaphoreStats()
+	stopSampler := sampleEmulator(env, e)
 	start := time.Now()
-	storm := runStorm(ctx, e.server.Semaphore(), groupDirs, minElectionTimeout)
-	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(e.server.SemaphoreStats().Sub(semaphoreBefore))
-	return p.electionRound(storm, start, stats), storm.err(ctx)
+	storm := runStorm(ctx, e.Server().Semaphore(), groupDirs, minElectionTimeout)
+	return p.electionRound(storm, start, stopSampler()), storm.err(ctx)
 }
 
 // electionRound returns the round of a storm. It scales the storm's latencies, in place, up to all Raft
@@ -148,14 +147,14 @@ func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Sto
 	time.Sleep(syncHeadStart)
 
 	writeStart := time.Now()
-	err := await(ctx, func() error {
+	err := blocking.Await(ctx, func() error {
 		store.MarkDirty()
 		return store.WriteFullState()
 	})
 	finished := err == nil
 	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(time.Since(writeStart), finished))
 	if finished {
-		err = await(ctx, func() error { return <-synced })
+		err = blocking.Await(ctx, func() error { return <-synced })
 	}
 	return measure.NewRound(start, time.Since(start), sampler.Stop(), latency), err
 }

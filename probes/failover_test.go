@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/results/measure"
 )
 
 // A failover concerns the whole server: it covers the Raft groups of all groups.
 func TestFailoverCoversGroups(t *testing.T) {
 	t.Parallel()
-	p := &Failover{Emulation{Workload: MixedGroups()}}
+	p := &Failover{Emulation{Workload: workloadtest.MixedGroups()}}
 	rounds := runBriefly(t, p)
 	for _, metric := range p.Info().Metrics {
 		if got := rounds.Readings(metric); len(got) != 1 || got[0].Subject != "" {
@@ -26,7 +27,7 @@ func TestFailoverCoversGroups(t *testing.T) {
 
 func TestNoElectionWithoutReplicas(t *testing.T) {
 	t.Parallel()
-	p := &Failover{Emulation{Workload: OneGroup(func(g *group, _ *server) { g.Replicas, g.Rate, g.Consumers = 1, 10, nil })}}
+	p := &Failover{Emulation{Workload: workloadtest.OneGroup(func(g *group, _ *server) { g.Replicas, g.Rate, g.Consumers = 1, 10, nil })}}
 	want := []metrics.Metric{metrics.WriteFullStateSync}
 	if got := runBriefly(t, p).Metrics(); !slices.Equal(got, want) || !slices.Equal(p.Info().Metrics, want) {
 		t.Errorf("measured %v and announced %v, want %v", got, p.Info().Metrics, want)
@@ -34,7 +35,7 @@ func TestNoElectionWithoutReplicas(t *testing.T) {
 }
 
 func TestElectionIsScaledToAllGroups(t *testing.T) {
-	p := &Failover{Emulation{Workload: OneGroup()}} // 48 groups
+	p := &Failover{Emulation{Workload: workloadtest.OneGroup()}} // 48 groups
 	storm := stormResult{groups: 2, finished: 2, latencies: []time.Duration{time.Millisecond, time.Second}, elapsed: time.Second}
 	round := p.electionRound(storm, time.Now(), measure.SystemStats{})
 	if got := round.Measurements[0].Latency.Max(); got != 24 || len(round.Warnings) != 1 {

@@ -22,19 +22,19 @@ func fillStore(
 	if len(cfg.Subjects) > 0 {
 		subject = cfg.Subjects[0]
 	}
-	count := max(1, bytes/recordBytes(subject, size))
+	count := max(1, bytes/natsfs.RecordBytes(subject, int64(size)))
 	err = fillSubject(ctx, store, subject, count, size)
 	return errors.Join(err, store.Close())
 }
 
 // fillSubject stores count messages of the given size, unless ctx is done first.
 func fillSubject(ctx context.Context, store *natsfs.Store, subject string, count int64, size units.Size) error {
-	payloads := newPayloadPool(size)
+	payloads := natsfs.NewPayloadPool(int64(size))
 	for range count {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		if _, err := payloads.storeMsg(store, subject); err != nil {
+		if _, err := payloads.StoreMsg(store, subject); err != nil {
 			return err
 		}
 	}

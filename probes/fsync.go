@@ -12,6 +12,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/randdata"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -79,7 +80,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return nil, err
 	}
 
-	payloads := newPayloadPool(p.Size)
+	payloads := natsfs.NewPayloadPool(int64(p.Size))
 	lastWrite := make([]time.Time, p.Concurrency) // when each writer's last write began
 	sampler := env.StartSampler()
 	start := time.Now().Add(env.Warmup)
@@ -87,7 +88,7 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		defer env.Canary.NoteProgress()
 		time.Sleep(time.Until(lastWrite[i].Add(p.minWriteInterval()))) // not part of the latency
 		lastWrite[i] = time.Now()
-		return payloads.timeStoreMsg(stores[i], subjectPrefix)
+		return payloads.TimeStoreMsg(stores[i], subjectPrefix)
 	})
 	round := measure.NewRound(start, out.Elapsed, sampler.Stop(), measure.Latency(metrics.Fsync, out.Response))
 	err = joinErrors(runErr, outcomeError(out))
@@ -99,13 +100,13 @@ func (p *Fsync) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	// Closing the stores and timeFsyncCall share one grace period.
 	ctx, cancel := context.WithTimeoutCause(ctx, grace, ErrAborted)
 	defer cancel()
-	closeErr := await(ctx, func() error { return abandonAll(stores) })
+	closeErr := blocking.Await(ctx, func() error { return abandonAll(stores) })
 	err = joinErrors(err, closeErr)
 	if err != nil {
 		return measure.Rounds{round}, err
 	}
 	var seconds float64
-	err = await(ctx, func() (err error) {
+	err = blocking.Await(ctx, func() (err error) {
 		seconds, err = timeFsyncCall(filepath.Join(env.Dir, "call"))
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"storebench/internal/activity"
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -57,9 +58,9 @@ func (p *WriteFullStateStall) measureDuringSyncs(ctx context.Context, env *Env, 
 	start := time.Now()
 	writer.start = start
 
-	timeoutCtx, cancel := context.WithTimeoutCause(ctx, env.Duration+syncGrace, ErrAborted)
+	timeoutCtx, cancel := context.WithTimeoutCause(ctx, env.Duration+blocking.SyncGrace, ErrAborted)
 	defer cancel()
-	err := await(timeoutCtx, func() error {
+	err := blocking.Await(timeoutCtx, func() error {
 		for i := range stores {
 			if err := writer.syncWhileWriting(i); err != nil {
 				return fmt.Errorf("sync stream %d: %w", i, err)
@@ -86,7 +87,7 @@ func (p *WriteFullStateStall) makeDirty(s *storeSet, stream int) error {
 		messages = 1
 	}
 	for range messages {
-		if _, err := s.payloads.storeMsg(s.stores[stream], s.subjects[stream]); err != nil {
+		if _, err := s.payloads.StoreMsg(s.stores[stream], s.subjects[stream]); err != nil {
 			return err
 		}
 	}

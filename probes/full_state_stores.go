@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -25,7 +26,7 @@ func (p Stores) stateInfo(payloadBytes int64) Info {
 	blockBytes := min(streams*blockBytesPerStream, full.Bytes)
 	return Info{
 		Footprint:   Footprint{Bytes: blockBytes + streams*smallFiles + serverBytes, Files: full.Files},
-		Overhead:    syncGrace + closeTimeout + prefillTime(blockBytes),
+		Overhead:    blocking.SyncGrace + closeTimeout + prefillTime(blockBytes),
 		ParallelIO:  p.Streams,
 		NeedsCanary: !p.Server.SyncAlways() && p.Streams <= maxCanaryQueueOps,
 	}
@@ -75,7 +76,7 @@ func prefillSubjects(ctx context.Context, s *storeSet, subjects int) error {
 			if subjects > 0 {
 				s.subjects[i] = fmt.Sprintf("%s.%d", streamSubject(i), n)
 			}
-			_, err := s.payloads.storeMsg(store, s.subjects[i])
+			_, err := s.payloads.StoreMsg(store, s.subjects[i])
 			if err == nil {
 				err = context.Cause(ctx)
 			}

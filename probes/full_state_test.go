@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 )
 
@@ -13,7 +14,7 @@ const stateSubjects = 100
 // The state grows with the subjects. Without them it is about as small as in the outage, where it had 71 to
 // 73 bytes.
 func TestFullStateSize(t *testing.T) {
-	stores := Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}
+	stores := Stores{Server: workloadtest.OneGroup().Server, Streams: 1, Size: 1 << 10}
 	size := func(p Probe) float64 { return runBriefly(t, p).Readings(metrics.StateSize).Median() }
 	minimal := size(&WriteFullStateStall{stores})
 	if minimal < 50 || minimal > 80 {
@@ -33,14 +34,14 @@ func TestFullStateFootprint(t *testing.T) {
 }
 
 func TestMostSubjects(t *testing.T) {
-	for want, change := range map[int]Change{
+	for want, change := range map[int]workloadtest.Change{
 		1:          func(g *group, _ *server) { g.Consumers = nil },
 		11:         nil, // 43 consumers on 4 streams
 		12:         func(g *group, _ *server) { g.Consumers = []workload.ConsumerGroup{{Count: 16}, {Count: 24}} },
 		2500:       func(g *group, _ *server) { g.SetKind(workload.KindKV) },
 		15_000_000: func(g *group, _ *server) { g.Keys = 60_000_000 },
 	} {
-		if got := MostSubjects(OneGroup(change)); got != want {
+		if got := MostSubjects(workloadtest.OneGroup(change)); got != want {
 			t.Errorf("%d subjects, want %d", got, want)
 		}
 	}
@@ -48,7 +49,7 @@ func TestMostSubjects(t *testing.T) {
 
 // A huge bucket runs with a bounded number of keys, all of which are in the state.
 func TestFullStateOfHugeBucket(t *testing.T) {
-	p := &WriteFullState{Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}, 60_000_000}
+	p := &WriteFullState{Stores{Server: workloadtest.OneGroup().Server, Streams: 1, Size: 1 << 10}, 60_000_000}
 	if info := p.Info(); info.Memory > 128<<20 || info.Footprint.Bytes > 16<<20 {
 		t.Errorf("needs %d bytes of memory and %d of space", info.Memory, info.Footprint.Bytes)
 	}

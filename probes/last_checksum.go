@@ -28,7 +28,7 @@ type LastChecksum struct {
 // LargestBlockSize returns the largest block size, in bytes, that nats-server chooses for a stream of w.
 func LargestBlockSize(w workload.Workload) (largest int64) {
 	for _, g := range w.Streams {
-		largest = max(largest, int64(natsfs.StreamBlockSize(storeLimits(w.Server, g))))
+		largest = max(largest, w.Server.BlockSize(g))
 	}
 	return largest
 }
@@ -179,7 +179,7 @@ func (r *checksumReader) readColdAndWarm(ctx context.Context, measured bool) err
 		return err
 	}
 	if measured {
-		r.cache = addCache(r.cache, cache)
+		r.cache = r.cache.Plus(cache)
 		r.recordPair(cold, warm)
 	}
 	return nil

@@ -9,12 +9,12 @@ import (
 
 	"storebench/internal/activity"
 	"storebench/internal/load"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
-// grace is how long operations may continue after their round. It is long enough to measure a 5 s
-// stall in full, and shorter than the 10 s after which a Raft leader loses its quorum.
-const grace = 6 * time.Second
+// grace is how long operations may continue after their round.
+const grace = blocking.Grace
 
 // runLoads calls run(0) to run(n-1) concurrently, so that a stalled load does not stop the others. It returns
 // all outcomes, and the first error.

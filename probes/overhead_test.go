@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/load"
 	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/workloadtest"
 )
 
 const (
@@ -63,7 +64,7 @@ func harnessStream(b *testing.B) *storeSet {
 	if facts, err := volume.Inspect(dir); err != nil || facts.FileSystem != "tmpfs" {
 		b.Skipf("needs a tmpfs at /dev/shm, which is %q (%v)", facts.FileSystem, err)
 	}
-	p := &BlockWrite{Stores{Server: OneGroup().Server, Streams: 1, Size: 1 << 10}}
+	p := &BlockWrite{Stores{Server: workloadtest.OneGroup().Server, Streams: 1, Size: 1 << 10}}
 	s, err := p.openStreams(b.Context(), &Env{Dir: dir})
 	if err != nil {
 		b.Fatal(err)

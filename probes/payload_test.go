@@ -7,12 +7,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"storebench/internal/testutil/workloadtest"
 )
 
 // A volume must gain nothing from compressing or deduplicating what a probe writes, within a file or across
 // files.
 func TestDataDoesNotRepeat(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) {
+	w := workloadtest.OneGroup(func(g *group, _ *server) {
 		g.Rate = 100
 		g.Size = 8 << 10
 		g.Stored = 2 << 20

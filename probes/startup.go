@@ -9,6 +9,7 @@ import (
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -63,7 +64,7 @@ func (p *Startup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	sampler := env.StartSampler()
 	start := time.Now()
 	var measured []measure.Measurement // valid only if await succeeds, because measure may outlive a timeout
-	err := await(timeoutCtx, func() (err error) {
+	err := blocking.Await(timeoutCtx, func() (err error) {
 		measured, err = p.measure(timeoutCtx, env, stores)
 		return err
 	})
@@ -146,7 +147,7 @@ func keyIndexes(w workload.Workload) []sampleGroup {
 func duplicateWindows(w workload.Workload) []sampleGroup {
 	var groups []sampleGroup
 	for _, g := range w.Streams {
-		groups = append(groups, sampleGroup{g, g.WindowBytes(streamBlockSize(w.Server, g))})
+		groups = append(groups, sampleGroup{g, g.WindowBytes(w.Server.BlockSize(g))})
 	}
 	return groups
 }

@@ -11,6 +11,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/sampling"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 )
 
@@ -43,7 +44,7 @@ func (s assetSample) size() int { return s.streams + s.consumers }
 
 // scale returns how many times more streams and consumers w has than the sample.
 func (s assetSample) scale(w workload.Workload) float64 {
-	return float64(workload.Sum(w, assetsWithFiles)) / float64(s.size())
+	return float64(workload.Sum(w, workload.StreamGroup.AssetsWithFiles)) / float64(s.size())
 }
 
 // footprint returns the space for the small files.
@@ -128,7 +129,7 @@ func (n *restartNode) build(ctx context.Context) error {
 	if err := n.openServer(ctx); err != nil {
 		return err
 	}
-	payloads := newPayloadPool(1)
+	payloads := natsfs.NewPayloadPool(1)
 	for i := range n.streams {
 		if err := n.createStream(ctx, i, payloads); err != nil {
 			return err
@@ -147,11 +148,11 @@ func (n *restartNode) build(ctx context.Context) error {
 
 // eachGroup calls fn for each Raft group of the server, at most limit at a time.
 func (n *restartNode) eachGroup(ctx context.Context, limit int, fn func(name string) error) error {
-	return forEach(ctx, n.groups, limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
+	return blocking.ForEach(ctx, n.groups, limit, func(i int) error { return fn(fmt.Sprintf("C-R3F-%05d", i)) })
 }
 
 // createStream creates stream i with one message.
-func (n *restartNode) createStream(ctx context.Context, i int, payloads *payloadPool) error {
+func (n *restartNode) createStream(ctx context.Context, i int, payloads *natsfs.PayloadPool) error {
 	store, err := n.server.CreateStream(ctx, natsfs.StreamConfig{
 		Name:       streamName(i),
 		Subjects:   []string{streamSubject(i)},
@@ -161,7 +162,7 @@ func (n *restartNode) createStream(ctx context.Context, i int, payloads *payload
 	if err != nil {
 		return err
 	}
-	if _, err := payloads.storeMsg(store, streamSubject(i)); err != nil {
+	if _, err := payloads.StoreMsg(store, streamSubject(i)); err != nil {
 		return fmt.Errorf("fill stream %d: %w", i, err)
 	}
 	return nil

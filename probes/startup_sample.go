@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -209,7 +210,7 @@ func (s *storeSampler) buildStore(
 	config := natsfs.StoreConfig{
 		Name:        name,
 		Subjects:    []string{subjectPrefix + ".>"},
-		BlockSize:   uint64(streamBlockSize(s.server, g)),
+		BlockSize:   uint64(s.server.BlockSize(g)),
 		Compression: natsfs.Compression(g.Config.Compression),
 		Cipher:      natsfs.Cipher(s.server.Cipher),
 		Key:         s.key,
@@ -230,10 +231,10 @@ func (s *storeSampler) buildStore(
 
 // fillKeysInTurn stores messages of the given size, whose subjects cycle through a number of keys.
 func fillKeysInTurn(ctx context.Context, store *natsfs.Store, messages, keys int64, size units.Size) error {
-	payloads := newPayloadPool(size)
+	payloads := natsfs.NewPayloadPool(int64(size))
 	for n := range messages {
 		subject := subjectPrefix + "." + strconv.FormatInt(n%keys, 10)
-		if _, err := payloads.storeMsg(store, subject); err != nil {
+		if _, err := payloads.StoreMsg(store, subject); err != nil {
 			return err
 		}
 		if err := context.Cause(ctx); err != nil {
@@ -246,7 +247,7 @@ func fillKeysInTurn(ctx context.Context, store *natsfs.Store, messages, keys int
 // pass runs op on all stores at once, and returns the seconds until the last store is done.
 func (s *storeSampler) pass(ctx context.Context, stores []sampleStore, op storeOp) (float64, error) {
 	began := time.Now()
-	err := forEach(ctx, len(stores), len(stores), func(i int) error { return op(stores[i]) })
+	err := blocking.ForEach(ctx, len(stores), len(stores), func(i int) error { return op(stores[i]) })
 	return time.Since(began).Seconds(), err
 }
 
@@ -268,7 +269,7 @@ func (s *storeSampler) evict() error {
 	if err != nil {
 		return err
 	}
-	s.cache = addCache(s.cache, cache)
+	s.cache = s.cache.Plus(cache)
 	return nil
 }
 

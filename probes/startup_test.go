@@ -6,6 +6,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestStartupScales(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		change Change
+		change workloadtest.Change
 		long   []metrics.Metric
 	}{
 		"stored bytes": {
@@ -26,7 +27,7 @@ func TestStartupScales(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := OneGroup(func(g *group, _ *server) { g.Size, g.Rate, g.Consumers = 64<<10, 1, nil }, tt.change)
+			w := workloadtest.OneGroup(func(g *group, _ *server) { g.Size, g.Rate, g.Consumers = 64<<10, 1, nil }, tt.change)
 			rounds := runBriefly(t, &Startup{w})
 			for _, metric := range tt.long {
 				if got := rounds.Readings(metric).Median(); got < 10*rounds[0].Elapsed {
@@ -43,7 +44,7 @@ func TestStartupScales(t *testing.T) {
 // A sample keeps the proportions of the groups and their messages per key, and survives a crash.
 func TestSampleMirrorsGroups(t *testing.T) {
 	t.Parallel()
-	w := OneGroup(func(_ *group, s *server) { s.Cipher = workload.CipherAES })
+	w := workloadtest.OneGroup(func(_ *group, s *server) { s.Cipher = workload.CipherAES })
 	events := group{Count: 1, Size: 936, Stored: 3e9}
 	bucket := group{Count: 1, Size: 36, Keys: 5e6, Config: workload.StreamConfig{MaxMsgsPerSubject: 2}}
 	s := &storeSampler{dir: t.TempDir(), server: w.Server, key: natsfs.NewKey()}

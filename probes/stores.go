@@ -42,7 +42,7 @@ type storeSet struct {
 	server          *natsfs.Server
 	stores          []*natsfs.Store
 	subjects        []string // the subject to publish to, by store
-	payloads        *payloadPool
+	payloads        *natsfs.PayloadPool
 	dir             string
 	startupWarnings int // number of lines logged before the streams existed
 }
@@ -55,7 +55,7 @@ func (p Stores) open(
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	s := &storeSet{server: server, payloads: newPayloadPool(p.Size), dir: env.Dir}
+	s := &storeSet{server: server, payloads: natsfs.NewPayloadPool(int64(p.Size)), dir: env.Dir}
 	for i := range p.Streams {
 		store, err := makeStore(server, i)
 		if err != nil {

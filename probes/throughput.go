@@ -16,6 +16,7 @@ import (
 	"storebench/internal/sys/randdata"
 	"storebench/internal/sys/volume"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -317,7 +318,7 @@ func (r *fileReaders) readUntil(ctx context.Context, paths []string, deadline ti
 		queue <- path
 	}
 	close(queue)
-	return forEach(ctx, throughputReaders, throughputReaders, func(reader int) error {
+	return blocking.ForEach(ctx, throughputReaders, throughputReaders, func(reader int) error {
 		buffer := r.buffers[reader*sequentialChunk:][:sequentialChunk]
 		for path := range queue {
 			err := r.readFile(path, buffer)

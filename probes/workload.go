@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/probes/internal/blocking"
+	"storebench/probes/internal/emulator"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -21,7 +23,7 @@ func (p *Workload) Info() Info {
 			metrics.BlockWrite, metrics.Backlog, metrics.PeriodicSync, metrics.DemandDeviceIOPS,
 			metrics.DemandProcessIOPS, metrics.DemandWriteThroughput, metrics.DemandReadThroughput, metrics.DemandFsyncs,
 		},
-		Overhead:       syncGrace,
+		Overhead:       blocking.SyncGrace,
 		MeasuresDemand: true,
 		RateLimited:    p.lightEnoughForLiveData(),
 	}
@@ -51,10 +53,10 @@ const maxLiveRate = 10_000
 
 // lightEnoughForLiveData reports whether the workload may run beside a live server.
 func (p *Workload) lightEnoughForLiveData() bool {
-	w := p.scaledWorkload()
+	w := p.config().ScaledWorkload()
 	var writesPerSecond, bytesPerSecond float64
 	for _, g := range w.Streams {
-		writesPerSecond += stateWriteRate(g) + g.EraseRate
+		writesPerSecond += emulator.StateWriteRate(g) + g.EraseRate
 		if w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
 			writesPerSecond += g.Rate
 		}
@@ -62,7 +64,7 @@ func (p *Workload) lightEnoughForLiveData() bool {
 		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadThroughput())
 	}
 	bytesPerSecond += p.Workload.RandomReadThroughput() * p.runningFraction()
-	kvPrefillBytes := workload.Sum(w, keyBytes)
+	kvPrefillBytes := workload.Sum(w, emulator.KeyBytes)
 	return w.Rate()+w.GetRate() <= maxLiveRate &&
 		bytesPerSecond <= maxLiveBytesPerSecond &&
 		writesPerSecond <= maxLiveWritesPerSecond &&
@@ -78,15 +80,15 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	}
 	blockLoads, err := p.prepareRandomReads(ctx, env, e)
 	if err != nil {
-		return nil, joinErrors(err, e.close(ctx))
+		return nil, joinErrors(err, e.Close(ctx))
 	}
-	warningsToSkip := len(e.server.Warnings()) // those of the setup
-	round := &workloadRound{emulator: e, share: p.runningFraction(), duration: env.Warmup + env.Duration}
-	rounds, err := round.run(ctx, env)
+	warningsToSkip := len(e.Server().Warnings()) // those of the setup
+	startSampler := func() func() measure.SystemStats { return sampleEmulator(env, e) }
+	rounds, err := e.RunRound(ctx, env.Warmup+env.Duration, env.Device, startSampler)
 	if len(rounds) > 0 {
-		rounds[0].Warnings = serverWarnings(e.server, warningsToSkip, env.Dir)
+		rounds[0].Warnings = serverWarnings(e.Server(), warningsToSkip, env.Dir)
 	}
-	return append(blockLoads, rounds...), joinErrors(err, e.close(ctx))
+	return append(blockLoads, rounds...), joinErrors(err, e.Close(ctx))
 }
 
 const (
@@ -97,53 +99,16 @@ const (
 )
 
 // prepareRandomReads measures the block loads, and then warms up the KV buckets.
-func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, e *emulator) (measure.Rounds, error) {
+func (p *Workload) prepareRandomReads(ctx context.Context, env *Env, e *emulator.Emulator) (measure.Rounds, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, blockLoadTimeout, ErrAborted)
 	defer cancel()
-	rounds, err := p.measureBlockLoads(ctx, env, e)
+	if p.BesideLiveData { // the measurement may saturate the volume
+		return nil, e.WarmUpBuckets(ctx)
+	}
+	startSampler := func() func() measure.SystemStats { return env.StartSampler().Stop }
+	rounds, err := e.MeasureBlockLoads(ctx, min(blockLoadTime, env.Duration/4), startSampler)
 	if err != nil {
 		return nil, err
 	}
-	err = forEach(ctx, len(e.streams), prefillConcurrency, func(i int) error { return e.streams[i].warmUpBucket() })
-	return rounds, err
-}
-
-// measureBlockLoads measures how fast a single stream loads cold and cached blocks, for each group with
-// random reads. It runs before the load starts. It may saturate the volume, so it is skipped beside live
-// data.
-func (p *Workload) measureBlockLoads(ctx context.Context, env *Env, e *emulator) (measure.Rounds, error) {
-	groups := e.groupsWithRandomReads()
-	if len(groups) == 0 || p.BesideLiveData {
-		return nil, nil
-	}
-	totalTime := min(blockLoadTime, env.Duration/4)
-	coldTime := totalTime / time.Duration(len(groups))
-	cachedTime := coldTime / 10
-
-	sampler := env.StartSampler()
-	start := time.Now()
-	var measured []measure.Measurement
-	err := await(ctx, func() error {
-		for _, g := range groups {
-			sample := g.random.sample
-			cached, err := sample.throughput(sample.cached, cachedTime)
-			if err != nil {
-				return err
-			}
-			cold, err := sample.throughput(sample.cold, coldTime)
-			if err != nil {
-				return err
-			}
-			measured = append(measured,
-				measure.Value(metrics.BlockLoad, cold).Of(g.label),
-				measure.Value(metrics.BlockLoadCached, cached).Of(g.label))
-		}
-		return nil
-	})
-	stats := sampler.Stop()
-	if err != nil {
-		return nil, err
-	}
-	stats.Cache = e.cache
-	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, measured...)}, nil
+	return rounds, e.WarmUpBuckets(ctx)
 }

@@ -6,19 +6,21 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
+	"storebench/internal/units"
 	"storebench/profiles/workload"
 )
 
 // Each group that publishes has its own latency and backlog, and the demand is that of all groups.
 func TestWorkloadNamesGroups(t *testing.T) {
 	t.Parallel()
-	rounds := runBriefly(t, &Workload{Emulation{Workload: MixedGroups()}})
+	rounds := runBriefly(t, &Workload{Emulation{Workload: workloadtest.MixedGroups()}})
 	for _, metric := range []metrics.Metric{metrics.BlockWrite, metrics.Backlog} {
 		if got := rounds.Readings(metric).Subjects(); !slices.Equal(got, busyGroups) {
 			t.Errorf("%s of %q, want %q", metric, got, busyGroups)
 		}
 	}
-	for _, g := range MixedGroups().Streams {
+	for _, g := range workloadtest.MixedGroups().Streams {
 		d := rounds.Readings(metrics.BlockWrite).Of(g.Name).Merged()
 		if due := int64(g.Rate * rounds[0].Elapsed); d.Count()+d.Lost() < due {
 			t.Errorf("%s: %d messages stored and %d lost, want the %d that were due", g.Name, d.Count(), d.Lost(), due)
@@ -31,42 +33,47 @@ func TestWorkloadNamesGroups(t *testing.T) {
 
 func TestWorkloadOfOneGroupHasNoSubject(t *testing.T) {
 	t.Parallel()
-	w := OneGroup(func(g *group, _ *server) { g.Name, g.Count, g.Consumers = "orders", 1, nil })
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.Name, g.Count, g.Consumers = "orders", 1, nil })
 	rounds := runBriefly(t, &Workload{Emulation{Workload: w}})
 	if got := rounds.Readings(metrics.BlockWrite).Subjects(); !slices.Equal(got, []string{""}) {
 		t.Errorf("subjects = %q, want one that is empty", got)
 	}
 }
 
-// Only a backlog that lasts until the end counts, or one that ends the round.
-func TestFinalBacklog(t *testing.T) {
-	samples := func(at func(seconds float64) float64) (all []float64) {
-		for i := range 40 * time.Second / sampleInterval {
-			all = append(all, at((i * sampleInterval).Seconds()))
-		}
-		return all
-	}
-	for name, tt := range map[string]struct {
-		backlogs []float64
-		want     float64
-	}{
-		"a stall at the end": {samples(func(s float64) float64 { return max(0, s-37) }), 0},
-		"growing":            {samples(func(s float64) float64 { return s / 10 }), 3},
-		"ended the round":    {[]float64{0, 0, 0, 5.5}, 5.5},
-	} {
-		if got := backlogSamples(tt.backlogs).final(); got != tt.want {
-			t.Errorf("%s: backlog = %v s, want %v s", name, got, tt.want)
-		}
-	}
-}
-
 func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
 	t.Parallel()
-	w := MixedGroups()
+	w := workloadtest.MixedGroups()
 	w.Server.SyncInterval = workload.SyncAlways
 	w.Streams[0].Rate = 20
 	readings := runBriefly(t, &Workload{Emulation{Workload: w}}).Readings(metrics.StreamUtilization)
 	if len(readings) != 1 || readings[0].Subject != "events" || readings.Median() <= 0 || readings.Median() > 1 {
 		t.Errorf("got %v of %q, want one share, of the R1 stream", readings.Values(), readings.Subjects())
+	}
+}
+
+func TestHugeBucketFitsSmallSpace(t *testing.T) {
+	for _, size := range []units.Size{512, 8 << 10, 64 << 10} {
+		p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) {
+			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
+		})}}
+		p.Fit(Limits{Volume: 2 << 30, CPUs: 2, Time: 40 * time.Second})
+		if info := p.Info(); info.Fraction != 0 || info.Footprint.Bytes > 2<<30 {
+			t.Errorf("values of %v: fraction %g in %d bytes", size, info.Fraction, info.Footprint.Bytes)
+		}
+	}
+}
+
+// Random reads must not saturate a volume with live data.
+func TestRandomReadsBesideLiveData(t *testing.T) {
+	t.Parallel()
+	for gets, want := range map[float64]bool{2: true, 30: false} {
+		p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
+		if got := p.Info().RateLimited; got != want {
+			t.Errorf("%g gets/s: rate limited %t, want %t", gets, got, want)
+		}
+	}
+	p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket), BesideLiveData: true}}
+	if loads := runBriefly(t, p).Readings(metrics.BlockLoad); len(loads) > 0 {
+		t.Errorf("the block loads were measured at full speed: %v", loads.Values())
 	}
 }

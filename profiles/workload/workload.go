@@ -429,3 +429,16 @@ func (s Server) GroupCommit(g StreamGroup) bool {
 // SyncsEachMessage reports whether a stream of g syncs every write to its store, rather than leaving
 // that to its Raft log or the periodic sync.
 func (s Server) SyncsEachMessage(g StreamGroup) bool { return s.WaitsForFsync(g) && !s.GroupCommit(g) }
+
+// AssetsWithFiles returns the number of streams and consumers of g that have files.
+func (g StreamGroup) AssetsWithFiles() int { return g.Count + g.DurableConsumers() }
+
+// ReadersPerMessage returns an upper bound on the mean number of consumers that receive a message of g.
+func (g StreamGroup) ReadersPerMessage() float64 {
+	var readers float64
+	for _, c := range g.Consumers {
+		consumersPerStream := math.Ceil(float64(c.Count) / float64(g.Count))
+		readers += min(c.EffectiveFanout(), consumersPerStream)
+	}
+	return readers
+}

@@ -164,3 +164,6 @@ func FiniteOrNil(x float64) *float64 {
 	}
 	return &x
 }
+
+// MaxSeriesLen is the max number of points in a time series, which keeps the result file small.
+const MaxSeriesLen = 60

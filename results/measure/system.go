@@ -1,5 +1,7 @@
 package measure
 
+import "cmp"
+
 // SystemStats are the system's statistics during a round. A nil field was not observable (another
 // operating system, a container, no device).
 type SystemStats struct {
@@ -139,4 +141,16 @@ func (s SystemStats) CPULost() float64 {
 func (s SystemStats) CPULimited() bool {
 	throttled := s.CPU != nil && s.CPU.Throttled >= CPUContentionLow
 	return throttled || s.CPULost() >= CPUContentionHigh
+}
+
+// Plus returns the sum of two eviction results. c may be nil.
+func (c *Cache) Plus(add *Cache) *Cache {
+	if c == nil {
+		return add
+	}
+	return &Cache{
+		Resident: c.Resident + add.Resident,
+		Pages:    c.Pages + add.Pages,
+		Unknown:  cmp.Or(c.Unknown, add.Unknown),
+	}
 }

@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"context"
@@ -9,12 +9,13 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 )
 
 // emulatedStream is one stream of an emulator.
 type emulatedStream struct {
-	*emulator
+	*Emulator
 	*jsload.Stream
 	group     *emulatedGroup
 	store     *natsfs.Store
@@ -56,12 +57,12 @@ type streamOp struct {
 func (op streamOp) isRemoval() bool { return op.removeSeq > 0 }
 
 // newEmulatedStream returns a stream with its consumers, none of them opened yet.
-func newEmulatedStream(e *emulator, stream *jsload.Stream) *emulatedStream {
+func newEmulatedStream(e *Emulator, stream *jsload.Stream) *emulatedStream {
 	s := &emulatedStream{
-		emulator:    e,
+		Emulator:    e,
 		Stream:      stream,
 		group:       e.groups[stream.GroupIndex],
-		blockSize:   streamBlockSize(e.workload.Server, stream.Group),
+		blockSize:   e.workload.Server.BlockSize(stream.Group),
 		awaitedAcks: map[uint64]int{},
 	}
 	s.steady = e.workload.SteadyState(s.GroupIndex, s.Position, s.messagesPerBlock(), e.horizon)
@@ -87,11 +88,6 @@ func storeLimits(server workload.Server, g workload.StreamGroup) natsfs.StoreCon
 		PerSubject: c.MaxMsgsPerSubject,
 		Cipher:     natsfs.Cipher(server.Cipher),
 	}
-}
-
-// streamBlockSize returns the block size in bytes that nats-server chooses for the streams of g.
-func streamBlockSize(server workload.Server, g workload.StreamGroup) int64 {
-	return int64(natsfs.StreamBlockSize(storeLimits(server, g)))
 }
 
 func (s *emulatedStream) messagesPerBlock() int64 { return max(1, s.blockSize/s.RecordSize()) }
@@ -185,7 +181,7 @@ const (
 // queueLimit returns the most messages that the stream may have submitted but not stored. It allows at least
 // one batch.
 func (s *emulatedStream) queueLimit() int64 {
-	bytesPerStream := maxQueuedBytes / int64(len(s.emulator.streams))
+	bytesPerStream := maxQueuedBytes / int64(len(s.Emulator.streams))
 	messages := min(maxQueuedMessages, bytesPerStream/int64(s.Group.Size))
 	return max(messages, s.Group.BatchSize())
 }
@@ -199,13 +195,13 @@ func (s *emulatedStream) publish(ctx context.Context) error {
 	var lastWakeup time.Time
 	for ctx.Err() == nil {
 		if wait := time.Until(s.messageDue(next)); wait > 0 {
-			_ = sleep(ctx, wait) // the loop checks ctx
+			_ = blocking.Sleep(ctx, wait) // the loop checks ctx
 			lastWakeup = time.Now()
 			continue
 		}
 		queued := next - s.stored.Load()
 		if queued+batchSize > queueLimit {
-			_ = sleep(ctx, publishTick)
+			_ = blocking.Sleep(ctx, publishTick)
 			continue
 		}
 		ops := make([]streamOp, batchSize)
@@ -243,7 +239,7 @@ func (s *emulatedStream) submit(ops []streamOp) error {
 	}
 	s.busy.begin()
 	defer s.busy.end()
-	payloads := s.group.payloads.batch(len(ops))
+	payloads := s.group.payloads.Batch(len(ops))
 	s.group.fsyncs.Add(stagedBatchFsyncs)
 	if s.waitsForFsync() { // the messages of the batch share one fsync of the stream
 		s.group.fsyncs.Add(1)
@@ -261,7 +257,7 @@ func (s *emulatedStream) encode(op streamOp) []byte {
 	if op.isRemoval() {
 		return natsfs.DeleteEntry(s.Name, op.removeSeq, op.erase)
 	}
-	return s.group.payloads.entry(op.subject)
+	return s.group.payloads.Entry(op.subject)
 }
 
 // apply executes op on the store.
@@ -320,8 +316,8 @@ func (s *emulatedStream) storeMessage(op streamOp, readers int) (uint64, error) 
 	if g.Config.Retention == workload.RetentionInterest && readers == 0 {
 		return 0, s.store.SkipMsg()
 	}
-	g.storedBytes.Add(recordBytes(op.subject, g.Size))
-	return g.payloads.storeMsg(s.store, op.subject)
+	g.storedBytes.Add(natsfs.RecordBytes(op.subject, int64(g.Size)))
+	return g.payloads.StoreMsg(s.store, op.subject)
 }
 
 // applyRemoval removes or erases a message if it still exists, and counts the fsyncs.

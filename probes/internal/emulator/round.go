@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/probes/internal/blocking"
 	"storebench/results/measure"
 )
 
@@ -17,14 +18,12 @@ const (
 	minBacklogWindow = 4 * time.Second
 	// sampleInterval is the time between two samples of the backlog.
 	sampleInterval = 50 * time.Millisecond
-	// syncGrace is how long the periodic sync may continue after the round.
-	syncGrace = 2 * grace
 )
 
-// workloadRound is a running round of Workload.
+// workloadRound is a running round of the workload probe.
 type workloadRound struct {
-	*emulator
-	share    float64       // of the workload that runs; see Emulation.Fraction
+	*Emulator
+	share    float64       // of the workload that runs; see Config.Fraction
 	duration time.Duration // including the warm-up
 	backlogs map[*emulatedGroup]backlogSamples
 
@@ -33,23 +32,27 @@ type workloadRound struct {
 	busiestSynced atomic.Bool     // the busiest stream has had its periodic sync
 }
 
-// run runs the load until watchBacklog ends it, and returns the measurements. It returns them with an error
-// too, unless ctx is done.
-func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, error) {
+// StartSampler starts sampling the system. The function that it returns stops, and returns the statistics.
+type StartSampler func() (stop func() measure.SystemStats)
+
+// RunRound runs the load for a duration, or until watchBacklog ends it, and returns the measurements. It returns
+// them with an error too, unless ctx is done. device is the volume's name in /proc/diskstats, if known.
+func (e *Emulator) RunRound(
+	ctx context.Context, duration time.Duration, device string, startSampler StartSampler,
+) (measure.Rounds, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sampler := env.StartSampler()
-	meter := startDemandMeter(w, env.Device)
-	semaphoreBefore := w.server.SemaphoreStats()
+	w := &workloadRound{Emulator: e, share: e.config.Fraction, duration: duration}
+	stopSampler := startSampler()
+	meter := startDemandMeter(w, device)
 
-	w.startLoad(ctx)
+	w.StartLoad(ctx)
 	w.startTimers(ctx)
 	err := w.watchBacklog(ctx, meter)
 
 	end := time.Now()
 	meter.sample(end)
-	stats := sampler.Stop()
-	stats.Semaphore = toSemaphoreWaits(w.server.SemaphoreStats().Sub(semaphoreBefore))
+	stats := stopSampler()
 	stats.Cache = w.cache
 	if ctx.Err() != nil {
 		return nil, err
@@ -68,7 +71,7 @@ func (w *workloadRound) run(ctx context.Context, env *Env) (measure.Rounds, erro
 
 // watchBacklog samples the backlog and the demand until the round ends. The round ends when its duration is
 // over and the busiest stream has been synced, or when a backlog reaches maxBacklog, which is a result and
-// not an error. It returns ErrAborted if the sync is still not done after syncGrace.
+// not an error. It returns blocking.ErrAborted if the sync is still not done after blocking.SyncGrace.
 func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) error {
 	w.backlogs = map[*emulatedGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
@@ -78,7 +81,7 @@ func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) er
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-w.failure.Done():
-			return w.err()
+			return w.Err()
 		case <-tick.C:
 		}
 		now := time.Now()
@@ -90,8 +93,8 @@ func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) er
 			return nil
 		case elapsed >= w.duration && w.busiestSynced.Load():
 			return nil
-		case elapsed >= w.duration+syncGrace:
-			return ErrAborted
+		case elapsed >= w.duration+blocking.SyncGrace:
+			return blocking.ErrAborted
 		}
 	}
 }
@@ -160,7 +163,7 @@ func (w *workloadRound) awaitLatencies(
 	recorder *sharedRecorder, rate float64, oldestDue func() time.Time, end time.Time,
 ) *measure.Distribution {
 	due := oldestDue()
-	for due.Before(end) && time.Since(due) < maxBacklog && w.err() == nil {
+	for due.Before(end) && time.Since(due) < maxBacklog && w.Err() == nil {
 		time.Sleep(time.Millisecond)
 		due = oldestDue()
 	}
@@ -193,10 +196,10 @@ func (b backlogSamples) final() float64 {
 	return slices.Min(b[len(b)-window:])
 }
 
-// peakSeries reduces samples, taken once per interval, to a series of about maxSeriesLen values. Each value
+// peakSeries reduces samples, taken once per interval, to a series of about measure.MaxSeriesLen values. Each value
 // is the highest of the samples that it replaces.
 func peakSeries(samples []float64, interval time.Duration) *measure.Series {
-	samplesPerValue := max(1, len(samples)/maxSeriesLen)
+	samplesPerValue := max(1, len(samples)/measure.MaxSeriesLen)
 	series := &measure.Series{Interval: float64(samplesPerValue) * interval.Seconds(), Values: []float64{}}
 	for chunk := range slices.Chunk(samples, samplesPerValue) {
 		series.Values = append(series.Values, slices.Max(chunk))

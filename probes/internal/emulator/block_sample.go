@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/writeback"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -71,7 +72,7 @@ func (s blockSampleSpec) footprint() Footprint {
 //	cold   ──► load ──► unload ──► evict ──► cold
 type blockSample struct {
 	blockSampleSpec
-	emulator *emulator
+	emulator *Emulator
 	store    *natsfs.Store
 	cached   chan sampleBlock // the blocks that are ready for a load from the page cache
 	cold     chan sampleBlock // the blocks that are ready for a load from the volume
@@ -84,15 +85,15 @@ type sampleBlock struct {
 }
 
 // openBlockSamples creates and fills a sample for each group that has random reads.
-func (e *emulator) openBlockSamples(ctx context.Context, filler *prefiller) error {
+func (e *Emulator) openBlockSamples(ctx context.Context, filler *prefiller) error {
 	groups := e.groupsWithRandomReads()
-	return forEach(ctx, len(groups), prefillConcurrency, func(i int) error {
+	return blocking.ForEach(ctx, len(groups), prefillConcurrency, func(i int) error {
 		return e.openBlockSample(ctx, filler, groups[i])
 	})
 }
 
-// openBlockSample creates and fills the sample of g. emulator.close closes it, also after an error.
-func (e *emulator) openBlockSample(ctx context.Context, filler *prefiller, g *emulatedGroup) error {
+// openBlockSample creates and fills the sample of g. Emulator.Close closes it, also after an error.
+func (e *Emulator) openBlockSample(ctx context.Context, filler *prefiller, g *emulatedGroup) error {
 	spec := g.random.blocks
 	cfg := natsfs.StoreConfig{
 		Name:             "sample-" + g.streams[0].Name,
@@ -176,13 +177,13 @@ func (s *blockSample) writeBlock(g *emulatedGroup, i int64) (sampleBlock, error)
 // appendMessages stores count messages, with subjects that pad them to exactly the RecordSize of g. The
 // subjects are all the same, unless each load is to rebuild an index of keys.
 func (s *blockSample) appendMessages(g *emulatedGroup, count int64) error {
-	subjectLength := int(g.RecordSize() - recordBytes("", g.Size))
+	subjectLength := int(g.RecordSize() - natsfs.RecordBytes("", int64(g.Size)))
 	subject := fmt.Sprintf("%0*d", subjectLength, 0)
 	for n := range count {
 		if s.rebuildsIndex {
 			subject = fmt.Sprintf("%0*d", subjectLength, n)
 		}
-		if _, err := g.payloads.storeMsg(s.store, subject); err != nil {
+		if _, err := g.payloads.StoreMsg(s.store, subject); err != nil {
 			return err
 		}
 	}

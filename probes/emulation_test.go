@@ -3,6 +3,7 @@ package probes
 import (
 	"testing"
 
+	"storebench/internal/testutil/workloadtest"
 	"storebench/results/measure"
 )
 
@@ -20,7 +21,7 @@ func TestEmulationFit(t *testing.T) {
 		{50_000, 43, Limits{CPUs: 64, Volume: 1 << 30}, measure.ResourceSpace},
 		{1000, 50_000, ample, measure.ResourceSetupTime},
 	} {
-		w := OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
+		w := workloadtest.OneGroup(func(g *group, _ *server) { g.Rate, g.Consumers[0].Count = tt.rate, tt.consumers })
 		p := Emulation{Workload: w}
 		p.Fit(tt.limits)
 		if p.LimitedBy != tt.want || (p.runningFraction() < 1) != (tt.want != "") || p.shortage(tt.limits) != "" {
@@ -32,13 +33,13 @@ func TestEmulationFit(t *testing.T) {
 
 // An emulation that is scaled down keeps every group, and the ratios of their rates.
 func TestEmulationFitsGroups(t *testing.T) {
-	p := Emulation{Workload: MixedGroups()}
+	p := Emulation{Workload: workloadtest.MixedGroups()}
 	p.Workload.Streams[0].Rate = 500_000
 	p.Fit(Limits{CPUs: 2})
 	if p.runningFraction() == 1 || p.LimitedBy != measure.ResourceCPUs {
 		t.Fatalf("fraction %v, limited by %q; want a part, limited by the CPUs", p.runningFraction(), p.LimitedBy)
 	}
-	for i, g := range p.scaledWorkload().Streams {
+	for i, g := range p.config().ScaledWorkload().Streams {
 		if want := p.Workload.Streams[i].Rate * p.Fraction; g.Rate != want || g.Count < 1 || g.ConsumerCount() < 1 {
 			t.Errorf("%+v, want %v msg/s, a stream and a consumer", g, want)
 		}
@@ -47,7 +48,7 @@ func TestEmulationFitsGroups(t *testing.T) {
 
 // An emulation may use all the space, because the steps of a run take turns.
 func TestEmulationIsNotScaledWhileItFits(t *testing.T) {
-	emulation := Emulation{Workload: OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
+	emulation := Emulation{Workload: workloadtest.OneGroup(func(g *group, _ *server) { g.Size = 16 << 10 })}
 	for _, p := range []interface {
 		Probe
 		Fitter

@@ -1,10 +1,11 @@
-package probes
+package emulator
 
 import (
 	"testing"
 	"time"
 
 	"storebench/internal/metrics"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -38,7 +39,7 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 		total := own
 		total.deviceWrites, total.deviceBytes = deviceWrites, deviceBytes
 		m := &demandMeter{
-			round: &workloadRound{emulator: &emulator{workload: OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
+			round: &workloadRound{Emulator: &Emulator{workload: workloadtest.OneGroup()}, share: 1}, samples: []ioCounts{{}, total},
 		}
 		rounds := measure.Rounds{{Measurements: m.measurements()}}
 		return rounds.Readings(metrics.DemandDeviceIOPS).Median(), rounds.Readings(metrics.DemandWriteThroughput).Median()
@@ -64,7 +65,7 @@ func TestDemandIsScaledToWholeWorkload(t *testing.T) {
 		deviceWrites: 4200, deviceBytes: 27e6,
 	}
 	demand := func(share float64) []measure.Measurement {
-		round := &workloadRound{emulator: &emulator{workload: OneGroup()}, share: share}
+		round := &workloadRound{Emulator: &Emulator{workload: workloadtest.OneGroup()}, share: share}
 		return (&demandMeter{round: round, samples: []ioCounts{{}, total}}).measurements()
 	}
 	ran, whole := demand(1), demand(0.25)
@@ -80,10 +81,10 @@ func TestDemandIsScaledToWholeWorkload(t *testing.T) {
 
 // Gets let a stream store 1% of its messages, while its Raft log took all of them.
 func TestDemandOfStreamBlockedByGets(t *testing.T) {
-	w := OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
 	g := &emulatedGroup{StreamGroup: w.Streams[0]}
 	round := &workloadRound{
-		emulator: &emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
+		Emulator: &Emulator{workload: w}, share: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
 	}
 	meter := &demandMeter{
 		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtiedBytes: 6e6}},

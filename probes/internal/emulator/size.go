@@ -1,29 +1,25 @@
-package probes
+package emulator
 
-// This file estimates what an emulation costs the machine, and scales it down to what is available. No
-// estimate here enters the measured demand.
+// This file estimates what an emulation costs the machine. No estimate here enters the measured demand.
 
 import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
-	"storebench/results/measure"
 )
 
 const (
-	// The range of Emulation.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
-	minEmulationSample = 16 << 20
-	maxEmulationSample = 256 << 20
+	// The range of Config.SampleBytes. A larger sample is less likely to fit into a cache of the volume.
+	MinSampleBytes = 16 << 20
+	MaxSampleBytes = 256 << 20
 	// maxKeyValues limits the values with which KV buckets are filled beforehand.
 	maxKeyValues = 1_000_000
-	// maxAssets limits the streams and consumers with files. So many take 40 s to create at 3,000 IOPS.
-	maxAssets = 4000
 )
 
 // The CPU seconds that an emulator uses, rounded up from runs on ext4 with two virtual CPUs.
@@ -38,20 +34,14 @@ const (
 	cpuPerAsset      = 200e-6 // per second
 )
 
-// runningFraction returns the fraction of the workload that runs: Fraction, or 1 if that is unset.
-func (p Emulation) runningFraction() float64 { return cmp.Or(p.Fraction, 1) }
-
-// sampleBytes returns SampleBytes or its default.
-func (p Emulation) sampleBytes() int64 { return cmp.Or(p.SampleBytes, maxEmulationSample) }
-
 // horizon returns the time for which the streams and their space are planned.
-func (p Emulation) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
+func (p Config) horizon() time.Duration { return max(p.Duration, workload.ColdAge) }
 
-// scaledWithAllKeys returns the workload reduced to its share, before scaledWorkload limits its keys. Counts
+// scaledWithAllKeys returns the workload reduced to its share, before ScaledWorkload limits its keys. Counts
 // shrink together with rates, so each stream and consumer keeps its load, until only one of its group is left.
-func (p Emulation) scaledWithAllKeys() workload.Workload {
+func (p Config) scaledWithAllKeys() workload.Workload {
 	const roundingError = 1e-9
-	share := p.runningFraction()
+	share := p.Fraction
 	scaleCount := func(n int) int { return int(math.Ceil(float64(n)*share - roundingError)) }
 	w := p.Workload.Clone()
 	for i := range w.Streams {
@@ -74,9 +64,9 @@ func (p Emulation) scaledWithAllKeys() workload.Workload {
 	return w
 }
 
-// scaledWorkload returns the part of the workload that runs: its share, with no more keys than the prefill can
+// ScaledWorkload returns the part of the workload that runs: its share, with no more keys than the prefill can
 // store. The groups with keys get equal parts of that limit.
-func (p Emulation) scaledWorkload() workload.Workload {
+func (p Config) ScaledWorkload() workload.Workload {
 	w := p.scaledWithAllKeys()
 	groupsWithKeys := 0
 	for _, g := range w.Streams {
@@ -86,7 +76,7 @@ func (p Emulation) scaledWorkload() workload.Workload {
 	}
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		totalValues := min(maxKeyValues, int(p.sampleBytes()/g.RecordSize()))
+		totalValues := min(maxKeyValues, int(p.SampleBytes/g.RecordSize()))
 		groupValues := totalValues / max(1, groupsWithKeys)
 		maxKeys := max(1, groupValues/valuesPerKey(*g))
 		g.Keys = min(g.Keys, maxKeys)
@@ -97,8 +87,8 @@ func (p Emulation) scaledWorkload() workload.Workload {
 // valuesPerKey returns the number of values that the prefill stores for each key of g.
 func valuesPerKey(g workload.StreamGroup) int { return cmp.Or(g.Config.MaxMsgsPerSubject, 1) }
 
-// keyBytes returns the size of the values with which the KV buckets of g are filled.
-func keyBytes(g workload.StreamGroup) int64 {
+// KeyBytes returns the size of the values with which the KV buckets of g are filled.
+func KeyBytes(g workload.StreamGroup) int64 {
 	return int64(g.Keys) * int64(valuesPerKey(g)) * g.RecordSize()
 }
 
@@ -107,9 +97,6 @@ func retainedBytes(g workload.StreamGroup) int64 {
 	return int64(g.ByteRate() * workload.ColdAge.Seconds())
 }
 
-// assetsWithFiles returns the number of streams and consumers of g that have files.
-func assetsWithFiles(g workload.StreamGroup) int { return g.Count + g.DurableConsumers() }
-
 // atLimit reports whether a stream is full, so that each new message deletes the oldest.
 func atLimit(content workload.SteadyState) bool { return content.Limit > 0 }
 
@@ -117,7 +104,7 @@ func atLimit(content workload.SteadyState) bool { return content.Limit > 0 }
 func streamBytes(g workload.StreamGroup, content workload.SteadyState) int64 {
 	// For headroom, the stream gets two more batches, and twice the space of its keys' values.
 	messages := content.Prefill + 2*g.BatchSize()
-	bytes := messages*g.RecordSize() + 2*keyBytes(g)/int64(g.Count)
+	bytes := messages*g.RecordSize() + 2*KeyBytes(g)/int64(g.Count)
 	if atLimit(content) { // the stream does not grow
 		return bytes
 	}
@@ -143,7 +130,7 @@ func similarStreamSets(w workload.Workload, horizon time.Duration) []similarStre
 	const growthDivisor = 16 // sets grow: each has 1/16 as many streams as precede it, and at least one
 	var sets []similarStreams
 	for i, g := range w.Streams {
-		blockSize := streamBlockSize(w.Server, g)
+		blockSize := w.Server.BlockSize(g)
 		messagesPerBlock := max(1, blockSize/g.RecordSize())
 		for position := 0; position < g.Count; {
 			count := max(1, position/growthDivisor)
@@ -189,6 +176,13 @@ func (s similarStreams) spacePerStream(horizon time.Duration) int64 {
 	return bytes
 }
 
+// Footprint is an upper bound on the bytes and the inodes that an emulator uses.
+type Footprint struct{ Bytes, Files int64 }
+
+func (f Footprint) plus(other Footprint) Footprint {
+	return Footprint{Bytes: f.Bytes + other.Bytes, Files: f.Files + other.Files}
+}
+
 // emulationFootprint returns the space for the streams of w, with their Raft logs and the small files.
 func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 	const (
@@ -197,10 +191,10 @@ func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 		filesPerMiB   = 2 // for the blocks
 		bytesPerFile  = 4096
 	)
-	total := Footprint{Files: serverFiles + int64(workload.Sum(w, assetsWithFiles))*filesPerAsset}
+	total := Footprint{Files: serverFiles + int64(workload.Sum(w, workload.StreamGroup.AssetsWithFiles))*filesPerAsset}
 	for _, set := range similarStreamSets(w, horizon) {
 		bytes := set.count * set.spacePerStream(horizon)
-		total = total.Plus(Footprint{Bytes: bytes, Files: filesPerMiB * bytes / (1 << 20)})
+		total = total.plus(Footprint{Bytes: bytes, Files: filesPerMiB * bytes / (1 << 20)})
 	}
 	total.Bytes += total.Files * bytesPerFile
 	return total
@@ -238,8 +232,8 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 	}
 	for _, g := range w.Streams {
 		bytes += retainedBytes(g)
-		bytes += keyBytes(g) + int64(g.Keys)*bytesPerKey
-		bytes += int64(assetsWithFiles(g)) * bytesPerAsset
+		bytes += KeyBytes(g) + int64(g.Keys)*bytesPerKey
+		bytes += int64(g.AssetsWithFiles()) * bytesPerAsset
 		bytes += int64(g.ConsumerCount()) * (bytesPerConsumer + int64(g.Size))
 	}
 	return bytes
@@ -254,74 +248,67 @@ func emulationCPUs(g workload.StreamGroup) float64 {
 		cpus += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
 	}
 	// Delivering new messages and writing the consumers' states.
-	cpus += g.Rate*readersPerMessage(g)*cpuPerDelivery + stateWriteRate(g)*cpuPerStateWrite
+	cpus += g.Rate*g.ReadersPerMessage()*cpuPerDelivery + StateWriteRate(g)*cpuPerStateWrite
 	// The fixed cost of each stream and durable consumer.
-	cpus += float64(assetsWithFiles(g)) * cpuPerAsset
+	cpus += float64(g.AssetsWithFiles()) * cpuPerAsset
 	return cpus
 }
 
-// readersPerMessage returns an upper bound on the mean number of consumers that receive a message of g.
-func readersPerMessage(g workload.StreamGroup) float64 {
-	var readers float64
-	for _, c := range g.Consumers {
-		consumersPerStream := math.Ceil(float64(c.Count) / float64(g.Count))
-		readers += min(c.EffectiveFanout(), consumersPerStream)
-	}
-	return readers
-}
-
-// stateWriteRate returns an upper bound on the state writes per second of the consumers of g.
-func stateWriteRate(g workload.StreamGroup) float64 {
+// StateWriteRate returns an upper bound on the state writes per second of the consumers of g.
+func StateWriteRate(g workload.StreamGroup) float64 {
 	const updatesPerDelivery = 2 // the delivery and its ack
-	updates := updatesPerDelivery * g.Rate * readersPerMessage(g)
+	updates := updatesPerDelivery * g.Rate * g.ReadersPerMessage()
 	oncePerInterval := float64(g.DurableConsumers()) / natsfs.StateWriteInterval.Seconds()
 	return min(updates, oncePerInterval)
 }
 
-// setupTimeout returns the time allowed to create and fill the streams and consumers of w.
-func setupTimeout(w workload.Workload) time.Duration {
+// SetupTimeout returns the time allowed to create and fill the streams and consumers.
+func (p Config) SetupTimeout() time.Duration {
+	w := p.ScaledWorkload()
 	const (
 		base     = 30 * time.Second
 		perAsset = 20 * time.Millisecond
 	)
-	return base + time.Duration(workload.Sum(w, assetsWithFiles))*perAsset + maxPrefillTime
+	return base + time.Duration(workload.Sum(w, workload.StreamGroup.AssetsWithFiles))*perAsset + maxPrefillTime
 }
 
-// emulationCloseTimeout returns the time allowed to stop the streams and consumers of w, including the writes
+// CloseTimeout returns the time allowed to stop the streams and consumers, including the writes
 // that are still in flight.
-func emulationCloseTimeout(w workload.Workload) time.Duration {
-	return grace + time.Duration(workload.Sum(w, assetsWithFiles))*raftGroupSetupTime
+func (p Config) CloseTimeout() time.Duration {
+	const perAsset = 5 * time.Millisecond
+	w := p.ScaledWorkload()
+	return blocking.Grace + time.Duration(workload.Sum(w, workload.StreamGroup.AssetsWithFiles))*perAsset
 }
 
-// footprint returns the space for the streams and for the samples of their old blocks.
-func (p Emulation) footprint() Footprint {
-	total := emulationFootprint(p.scaledWorkload(), p.horizon())
+// Footprint returns the space for the streams and for the samples of their old blocks.
+func (p Config) Footprint() Footprint {
+	total := emulationFootprint(p.ScaledWorkload(), p.horizon())
 	for _, spec := range p.randomReadSpecs() {
-		total = total.Plus(spec.blocks.footprint())
+		total = total.plus(spec.blocks.footprint())
 	}
 	total.Bytes += total.Bytes / 10 // a file system may preallocate space, and free it late
 	return total
 }
 
-// memory returns the bytes for the streams, and for the blocks of the samples that are cached or being
+// Memory returns the bytes for the streams, and for the blocks of the samples that are cached or being
 // loaded.
-func (p Emulation) memory() int64 {
-	w := p.scaledWorkload()
+func (p Config) Memory() int64 {
+	w := p.ScaledWorkload()
 	bytes := emulationMemory(w, p.horizon())
 	for i, spec := range p.randomReadSpecs() {
 		cached := spec.blocks.cachedBlocks * spec.blocks.blockBytes
 		// Each stream loads one block at a time.
-		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, maxEmulationSample)
+		loading := min(int64(w.Streams[i].Count)*spec.blocks.blockBytes, MaxSampleBytes)
 		bytes += cached + loading*buffersPerReader
 	}
 	return bytes
 }
 
-// cpus returns the number of CPUs that the emulation keeps busy.
-func (p Emulation) cpus() float64 {
+// CPUs returns the number of CPUs that the emulation keeps busy.
+func (p Config) CPUs() float64 {
 	specs := p.randomReadSpecs()
 	var cpus float64
-	for i, g := range p.scaledWorkload().Streams {
+	for i, g := range p.ScaledWorkload().Streams {
 		spec := specs[i]
 		getRate := g.ServerGetRate()
 		coldLoadRate := getRate*spec.gets.cold + g.Rate*spec.puts.cold
@@ -333,103 +320,14 @@ func (p Emulation) cpus() float64 {
 	return cpus
 }
 
-// addNeeds returns the Info of a probe with the needs of its emulation added.
-func (p Emulation) addNeeds(info Info) Info {
-	w := p.scaledWorkload()
-	info.Footprint = info.Footprint.Plus(p.footprint())
-	info.Memory += p.memory()
-	info.ParallelIO += workload.Sum(w, assetsWithFiles)
-	info.Overhead += setupTimeout(w) + emulationCloseTimeout(w)
-	info.NeedsCanary = true
-	info.Fraction = p.Fraction
-	info.LimitedBy = p.LimitedBy
-	return info
-}
-
-// lacksSpace reports whether the emulation needs more space than the volume has.
-func (p Emulation) lacksSpace(limits Limits) bool {
-	bytes := p.footprint().Bytes
-	if limits.Thin { // a thin pool does not get back the blocks that the other large steps of a run have used
-		const largeSteps = 3
-		bytes *= largeSteps
-	}
-	return limits.Volume > 0 && bytes > limits.Volume
-}
-
-// shortage returns the first resource that is too small for the emulation, or "".
-func (p Emulation) shortage(limits Limits) measure.Resource {
-	availableCPUs := cmp.Or(limits.CPUs, assumedCPUs)
-	switch {
-	case p.cpus() > measure.CPUBudget*availableCPUs:
-		return measure.ResourceCPUs
-	case p.lacksSpace(limits):
-		return measure.ResourceSpace
-	case workload.Sum(p.scaledWorkload(), assetsWithFiles) > maxAssets:
-		return measure.ResourceSetupTime
-	}
-	return ""
-}
-
-// Fit implements Fitter. It lowers SampleBytes and then Fraction until the emulation is within limits. It
-// returns a caveat only if some keys are left out, because reports already state the fraction with the
-// demand.
-//
-// It ignores limits.Memory, so the runner refuses an emulation that lacks memory. Scaling down would hide
-// failures: a container's limit often allows only a small part of the load, and a volume that failed under
-// the whole load has passed under 15% of it.
-func (p *Emulation) Fit(limits Limits) string {
-	p.Duration = limits.Time
-	// The sample shrinks first, because that does not lower the load.
-	for p.lacksSpace(limits) && p.sampleBytes() > minEmulationSample {
-		p.SampleBytes = p.sampleBytes() / 2
-	}
-	p.lowerFraction(limits)
-	p.roundFractionToStreams()
-	return p.keysCaveat()
-}
-
-// lowerFraction lowers Fraction in steps of about a tenth, until no resource is too small.
-func (p *Emulation) lowerFraction(limits Limits) {
-	const (
-		step        = 0.9
-		digits      = 2
-		minFraction = 1e-5
-	)
-	for p.runningFraction() > minFraction {
-		resource := p.shortage(limits)
-		if resource == "" { // the emulation fits
-			return
-		}
-		p.Fraction = units.RoundSignificant(step*p.runningFraction(), digits)
-		p.LimitedBy = resource
-	}
-}
-
-// roundFractionToStreams rounds Fraction down to a whole number of streams of the busiest group, so that each
-// of those streams runs at its full rate. It changes nothing if that would leave no stream.
-func (p *Emulation) roundFractionToStreams() {
-	busiest := largestGroup(p.Workload, func(g workload.StreamGroup) float64 { return g.Rate })
-	if streams := math.Floor(p.Fraction * float64(busiest.Count)); streams >= 1 {
-		p.Fraction = streams / float64(busiest.Count)
-	}
-}
-
-// keysCaveat returns a caveat if the prefill stores fewer keys than the scaled workload has, and otherwise
+// KeysCaveat returns a caveat if the prefill stores fewer keys than the scaled workload has, and otherwise
 // "".
-func (p Emulation) keysCaveat() string {
+func (p Config) KeysCaveat() string {
 	keys := func(w workload.Workload) int64 { return int64(workload.Sum(w, workload.StreamGroup.EffectiveKeys)) }
-	stored := keys(p.scaledWorkload())
+	stored := keys(p.ScaledWorkload())
 	if stored >= keys(p.scaledWithAllKeys()) {
 		return ""
 	}
 	return fmt.Sprintf("stored %s of the %s keys, to limit the setup time; the reads are those of the full size",
 		units.Comma(stored), units.Comma(keys(p.Workload)))
-}
-
-// largestGroup returns the group of w with the highest quantity. Of several such groups, it returns the
-// first.
-func largestGroup[T cmp.Ordered](w workload.Workload, quantity func(workload.StreamGroup) T) workload.StreamGroup {
-	return slices.MaxFunc(w.Streams, func(a, b workload.StreamGroup) int {
-		return cmp.Compare(quantity(a), quantity(b))
-	})
 }

@@ -1,6 +1,7 @@
-package probes
+package emulator
 
 import (
+	"errors"
 	"math"
 	"os"
 	"runtime"
@@ -10,18 +11,10 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
-	"storebench/internal/units"
+	"storebench/internal/sys/volume"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 )
-
-// hugeBucket makes a group one bucket of 500 GB on a server with 1 GiB. Its few keys keep the setup short.
-func hugeBucket(g *group, s *server) {
-	g.SetKind(workload.KindKV)
-	g.Count, g.Replicas, g.Consumers = 1, 1, nil
-	g.Rate, g.GetRate = 0.01, 0.01
-	g.Size, g.Keys, g.Stored = 8<<10, 10, 500e9
-	s.Memory = 1 << 30
-}
 
 // The model has its own formula, because its package does not link nats-server.
 func TestModelBlockSize(t *testing.T) {
@@ -62,7 +55,7 @@ func TestRandomReadsReachVolume(t *testing.T) {
 	const operations = 6
 	counted := readsAreCounted(t)
 	for name, tt := range map[string]struct {
-		change       Change
+		change       workloadtest.Change
 		block, loads float64
 	}{
 		"bucket": {nil, 4 << 20, 2 * operations},
@@ -74,11 +67,11 @@ func TestRandomReadsReachVolume(t *testing.T) {
 		"enough memory":  {func(_ *group, s *server) { s.Memory = 1 << 40 }, 4 << 20, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := openIdle(t, OneGroup(hugeBucket, tt.change))
+			e := openIdle(t, workloadtest.OneGroup(workloadtest.HugeBucket, tt.change))
 			s := e.streams[0]
 			before := linux.Host.StorageIO().Read
 			for n := range int64(operations) {
-				if err := joinErrors(s.get(n), s.apply(s.publishOp(n))); err != nil {
+				if err := errors.Join(s.get(n), s.apply(s.publishOp(n))); err != nil {
 					t.Fatal(err)
 				}
 				s.answered.Add(1)
@@ -98,13 +91,17 @@ func TestRandomReadsReachVolume(t *testing.T) {
 // readsAreCounted reports whether the kernel counts a cold read of a temporary file. It does not on tmpfs.
 func readsAreCounted(t *testing.T) bool {
 	t.Helper()
-	dir := t.TempDir()
-	path := dir + "/file"
-	writeErr := os.WriteFile(path, make([]byte, 1<<20), 0o600)
-	_, evictErr := dropPageCache(dir)
+	path := t.TempDir() + "/file"
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_SYNC, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	_, writeErr := f.Write(make([]byte, 1<<20))
+	_, evictErr := volume.EvictFile(path)
 	before := linux.Host.StorageIO().Read
 	data, readErr := os.ReadFile(path)
-	if err := joinErrors(writeErr, evictErr, readErr); err != nil {
+	if err := errors.Join(writeErr, evictErr, readErr); err != nil {
 		t.Fatal(err)
 	}
 	return int(linux.Host.StorageIO().Read-before) >= len(data)
@@ -113,7 +110,7 @@ func readsAreCounted(t *testing.T) bool {
 // A get that waits for its block holds the lock that publishers need, and counts as backlog.
 func TestSlowGetBlocksPublishers(t *testing.T) {
 	t.Parallel()
-	e := openIdle(t, OneGroup(hugeBucket))
+	e := openIdle(t, workloadtest.OneGroup(workloadtest.HugeBucket))
 	s, g := e.streams[0], e.groups[0]
 	var block sampleBlock
 	for len(g.random.sample.cold) > 0 {
@@ -133,34 +130,6 @@ func TestSlowGetBlocksPublishers(t *testing.T) {
 	g.random.sample.cold <- block
 	if err := <-done; err != nil {
 		t.Error(err)
-	}
-}
-
-func TestHugeBucketFitsSmallSpace(t *testing.T) {
-	for _, size := range []units.Size{512, 8 << 10, 64 << 10} {
-		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) {
-			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
-		})}}
-		p.Fit(Limits{Volume: 2 << 30, CPUs: 2, Time: 40 * time.Second})
-		if info := p.Info(); info.Fraction != 0 || info.Footprint.Bytes > 2<<30 {
-			t.Errorf("values of %v: fraction %g in %d bytes", size, info.Fraction, info.Footprint.Bytes)
-		}
-	}
-}
-
-// Random reads must not saturate a volume with live data.
-func TestRandomReadsBesideLiveData(t *testing.T) {
-	t.Parallel()
-	for gets, want := range map[float64]bool{2: true, 30: false} {
-		p := &Workload{Emulation{Workload: OneGroup(hugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
-		if got := p.Info().RateLimited; got != want {
-			t.Errorf("%g gets/s: rate limited %t, want %t", gets, got, want)
-		}
-	}
-	p := &Workload{Emulation{Workload: OneGroup(hugeBucket), BesideLiveData: true}}
-	rounds, err := p.measureBlockLoads(t.Context(), &Env{}, openIdle(t, p.Workload))
-	if rounds != nil || err != nil {
-		t.Errorf("the block loads were measured at full speed: %v, error %v", rounds, err)
 	}
 }
 
@@ -185,12 +154,12 @@ func TestMissesAreSpreadOverStreams(t *testing.T) {
 
 func TestGetAfterErase(t *testing.T) {
 	t.Parallel()
-	s := openIdle(t, OneGroup(func(g *group, _ *server) {
+	s := openIdle(t, workloadtest.OneGroup(func(g *group, _ *server) {
 		g.Count, g.Replicas, g.Consumers = 1, 1, nil
 		g.Rate, g.EraseRate, g.GetRate, g.Stored = 2, 1, 100, 1<<20
 	})).streams[0]
 	for n := range int64(4) {
-		if err := joinErrors(s.apply(s.publishOp(n)), s.get(n)); err != nil {
+		if err := errors.Join(s.apply(s.publishOp(n)), s.get(n)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,9 +1,10 @@
-package probes
+package emulator
 
 import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/nats/natsfs"
 	"storebench/profiles/workload"
 )
 
@@ -12,7 +13,7 @@ type emulatedGroup struct {
 	workload.StreamGroup
 	label        string // names the group in its measurements; see measure.Measurement.Of
 	streams      []*emulatedStream
-	payloads     *payloadPool
+	payloads     *natsfs.PayloadPool
 	storeLatency *sharedRecorder // from when a message was due until it was stored
 	random       randomReads
 

@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"context"
@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 )
 
 // A full stream deletes one old message for each new one, and all of its old blocks but the first are
 // evicted.
 func TestEmulationStartsFull(t *testing.T) {
 	t.Parallel()
-	e := emulateUntilStored(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
+	e := emulateUntilStored(t, workloadtest.OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }), 20)
 	s := e.streams[0]
 	eventually(t, e, "the deletions", func() bool {
 		passed, _ := s.coldBytes()
@@ -32,13 +34,15 @@ func TestEmulationStartsFull(t *testing.T) {
 // A volume that is too slow for the prefill gets no pass from a stream that is not cold.
 func TestPrefillDeadline(t *testing.T) {
 	t.Parallel()
-	e := openIdle(t, OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }))
+	e := openIdle(t, workloadtest.OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }))
 	late := &prefiller{deadline: time.Now().Add(-time.Second)}
 	s := newEmulatedStream(e, jsload.NewLayout(e.workload, "LATE", "late").Streams[0])
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
 		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
 	}
 }
+
+const maxThroughput = 40e6
 
 // Beside live data, all streams together write at the limit after one burst, whatever the size of their
 // writes.
@@ -49,10 +53,10 @@ func TestPrefillRate(t *testing.T) {
 	)
 	for _, bytesPerWrite := range []int64{prefillChunk / 16, prefillChunk, 3 * prefillChunk / 2, 3 * prefillChunk} {
 		synctest.Test(t, func(t *testing.T) {
-			filler := newPrefiller(true)
+			filler := newPrefiller(maxThroughput)
 			time.Sleep(time.Minute) // idle time earns no more than the burst
 			start := time.Now()
-			err := forEach(t.Context(), streams, streams, func(int) error {
+			err := blocking.ForEach(t.Context(), streams, streams, func(int) error {
 				for range bytesPerStream / bytesPerWrite {
 					if err := filler.pace(t.Context(), bytesPerWrite); err != nil {
 						return err
@@ -60,7 +64,7 @@ func TestPrefillRate(t *testing.T) {
 				}
 				return nil
 			})
-			want := units.FromSeconds((streams*bytesPerStream - prefillChunk) / maxLiveBytesPerSecond)
+			want := units.FromSeconds((streams*bytesPerStream - prefillChunk) / maxThroughput)
 			if got := time.Since(start); err != nil || (got-want).Abs() > time.Microsecond {
 				t.Errorf("writes of %d bytes took %v, error %v; want %v", bytesPerWrite, got, err, want)
 			}
@@ -71,20 +75,20 @@ func TestPrefillRate(t *testing.T) {
 // A wait that would pass the deadline lasts until the deadline, and then returns the cause.
 func TestPrefillPaceReturnsCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, ErrAborted)
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, blocking.ErrAborted)
 		defer cancel()
-		const tenSeconds = 10 * maxLiveBytesPerSecond
-		unlimited := newPrefiller(false)
+		const tenSeconds = 10 * maxThroughput
+		unlimited := newPrefiller(0)
 		start := time.Now()
 		if err := unlimited.pace(ctx, tenSeconds); err != nil || time.Since(start) > 0 {
 			t.Errorf("without a limit: error %v after %v, want no error and no wait", err, time.Since(start))
 		}
-		err := newPrefiller(true).pace(ctx, tenSeconds)
-		if waited := time.Since(start); !errors.Is(err, ErrAborted) || waited != time.Second {
-			t.Errorf("with a limit: error %v after %v, want ErrAborted after 1s", err, waited)
+		err := newPrefiller(maxThroughput).pace(ctx, tenSeconds)
+		if waited := time.Since(start); !errors.Is(err, blocking.ErrAborted) || waited != time.Second {
+			t.Errorf("with a limit: error %v after %v, want blocking.ErrAborted after 1s", err, waited)
 		}
-		if err := unlimited.pace(ctx, 1); !errors.Is(err, ErrAborted) {
-			t.Errorf("without a limit, after the deadline: error %v, want ErrAborted", err)
+		if err := unlimited.pace(ctx, 1); !errors.Is(err, blocking.ErrAborted) {
+			t.Errorf("without a limit, after the deadline: error %v, want blocking.ErrAborted", err)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 // This file brings the streams of an emulator into their steady state. workload.SteadyState has the number of
 // messages in each part:
@@ -26,6 +26,7 @@ import (
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -51,12 +52,12 @@ type prefiller struct {
 	cache *measure.Cache // of the blocks that must be cold; nil if there are none
 }
 
-// newPrefiller returns a prefiller whose maxPrefillTime starts now. Beside live data, it limits the streams
-// to maxLiveBytesPerSecond, with a burst of one prefillChunk.
-func newPrefiller(besideLiveData bool) *prefiller {
+// newPrefiller returns a prefiller whose maxPrefillTime starts now. Unless maxThroughput is 0, it limits the
+// streams to so many bytes per second, with a burst of one prefillChunk.
+func newPrefiller(maxThroughput float64) *prefiller {
 	p := &prefiller{deadline: time.Now().Add(maxPrefillTime)}
-	if besideLiveData {
-		p.limiter = rate.NewLimiter(maxLiveBytesPerSecond, prefillChunk)
+	if maxThroughput > 0 {
+		p.limiter = rate.NewLimiter(rate.Limit(maxThroughput), prefillChunk)
 	}
 	return p
 }
@@ -65,7 +66,7 @@ func newPrefiller(besideLiveData bool) *prefiller {
 // cause.
 //
 // It does not use WaitN, which drops the cause, and fails before the deadline of ctx if the wait would pass
-// it. open would report such an early failure as an error of the volume rather than as a timeout.
+// it. The probe would report such an early failure as an error of the volume rather than as a timeout.
 func (p *prefiller) pace(ctx context.Context, bytes int64) error {
 	if p.limiter == nil {
 		return context.Cause(ctx)
@@ -76,33 +77,33 @@ func (p *prefiller) pace(ctx context.Context, bytes int64) error {
 	for left := bytes; left > 0; left -= burst {
 		delay = p.limiter.ReserveN(time.Now(), int(min(left, burst))).Delay()
 	}
-	return sleep(ctx, delay)
+	return blocking.Sleep(ctx, delay)
 }
 
 // addEviction adds the result of an eviction to p.cache.
 func (p *prefiller) addEviction(cache *measure.Cache) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cache = addCache(p.cache, cache)
+	p.cache = p.cache.Plus(cache)
 }
 
 // fillOldMessages calls fillOld for every stream. Large streams are filled a few at a time, so that they do
 // not flood a slow volume. Small streams are filled many at a time, so that they share their fsyncs.
-func (e *emulator) fillOldMessages(ctx context.Context, filler *prefiller) error {
+func (e *Emulator) fillOldMessages(ctx context.Context, filler *prefiller) error {
 	var small, large []*emulatedStream
 	for _, s := range e.streams {
-		bytes := s.steady.Prefill*s.RecordSize() + keyBytes(s.Group)/int64(s.Group.Count)
+		bytes := s.steady.Prefill*s.RecordSize() + KeyBytes(s.Group)/int64(s.Group.Count)
 		if bytes < smallPrefillBytes {
 			small = append(small, s)
 		} else {
 			large = append(large, s)
 		}
 	}
-	err := forEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, filler) })
+	err := blocking.ForEach(ctx, len(large), prefillConcurrency, func(i int) error { return large[i].fillOld(ctx, filler) })
 	if err != nil {
 		return err
 	}
-	return forEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, filler) })
+	return blocking.ForEach(ctx, len(small), setupConcurrency, func(i int) error { return small[i].fillOld(ctx, filler) })
 }
 
 // fillOld stores the messages that are on the disk at the start, closes the store, and evicts its cold
@@ -150,11 +151,11 @@ func (p *prefiller) evictColdBlocks(dir string) error {
 	return nil
 }
 
-// evictBlock is evictFile, except that a system without eviction is noted in the result instead of failing.
+// evictBlock is volume.EvictFile, except that a system without eviction is noted in the result instead of failing.
 func evictBlock(path string) (*measure.Cache, error) {
-	cache, err := evictFile(path)
+	cache, err := volume.EvictFile(path)
 	if errors.Is(err, volume.ErrNotSupported) {
-		return &measure.Cache{Unknown: evictionUnsupported}, nil
+		return &measure.Cache{Unknown: volume.EvictionUnsupported}, nil
 	}
 	return cache, err
 }
@@ -207,7 +208,7 @@ func (s *emulatedStream) appendMessages(ctx context.Context, store *natsfs.Store
 		if s.Keys > 0 {
 			slot %= int64(s.Keys)
 		}
-		if _, err := s.group.payloads.storeMsg(store, s.Subject(slot)); err != nil {
+		if _, err := s.group.payloads.StoreMsg(store, s.Subject(slot)); err != nil {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -236,4 +237,9 @@ func (s *emulatedStream) warmUpBucket() error {
 		}
 	}
 	return nil
+}
+
+// WarmUpBuckets loads the blocks of the KV buckets into the heap; see warmUpBucket.
+func (e *Emulator) WarmUpBuckets(ctx context.Context) error {
+	return blocking.ForEach(ctx, len(e.streams), prefillConcurrency, func(i int) error { return e.streams[i].warmUpBucket() })
 }

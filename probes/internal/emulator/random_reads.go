@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 // This file adds gets to an emulator, and the block loads of gets and KV puts; see workload.RandomReads.
 //
@@ -13,7 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/metrics"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
 // randomReads is the state of the gets and KV puts of an emulatedGroup.
@@ -54,11 +57,11 @@ const subjectIndexExpiry = 2 * time.Minute
 
 // randomReadSpecs returns a spec for each stream group. The specs follow from the whole workload, whatever
 // share of it runs.
-func (p Emulation) randomReadSpecs() []randomReadSpec {
+func (p Config) randomReadSpecs() []randomReadSpec {
 	w := p.Workload
 	// The groups divide SampleBytes in proportion to their cold reads, so each sample holds the reads of the
 	// same number of seconds. No group needs more than the reads of one round.
-	affordableSeconds := float64(p.sampleBytes()) / w.RandomReadThroughput()
+	affordableSeconds := float64(p.SampleBytes) / w.RandomReadThroughput()
 	sampleSeconds := min(p.horizon().Seconds(), affordableSeconds)
 
 	specs := make([]randomReadSpec, len(w.Streams))
@@ -71,7 +74,7 @@ func (p Emulation) randomReadSpecs() []randomReadSpec {
 }
 
 // groupRandomReadSpec returns the spec of g, with a sample that holds its cold reads of sampleSeconds.
-func (p Emulation) groupRandomReadSpec(
+func (p Config) groupRandomReadSpec(
 	g workload.StreamGroup, reads workload.RandomReads, sampleSeconds float64,
 ) randomReadSpec {
 	var spec randomReadSpec
@@ -81,7 +84,7 @@ func (p Emulation) groupRandomReadSpec(
 		overwriteShare := reads.Overwrites / g.Rate
 		spec.puts = loadShares{cold: overwriteShare * spec.gets.cold, cached: overwriteShare * spec.gets.cached}
 	}
-	if reads.WorkingSet <= float64(p.sampleBytes()) {
+	if reads.WorkingSet <= float64(p.SampleBytes) {
 		spec.puts.cached = 0 // a small bucket is stored in full, so its puts load its own blocks
 	}
 
@@ -153,7 +156,7 @@ func (s *emulatedStream) serveGets(ctx context.Context) error {
 		n := s.answered.Load()
 		due := s.getDue(n)
 		if wait := time.Until(due); wait > 0 {
-			_ = sleep(ctx, wait) // the loop checks ctx
+			_ = blocking.Sleep(ctx, wait) // the loop checks ctx
 			lastWakeup = time.Now()
 			continue
 		}
@@ -186,4 +189,44 @@ func (s *emulatedStream) get(n int64) error {
 	}
 	_, err := s.store.LoadLastMsg(subject)
 	return err
+}
+
+// MeasureBlockLoads measures how fast a single stream loads cold and cached blocks, for each group with
+// random reads. It runs before the load starts. It may saturate the volume.
+func (e *Emulator) MeasureBlockLoads(
+	ctx context.Context, totalTime time.Duration, startSampler StartSampler,
+) (measure.Rounds, error) {
+	groups := e.groupsWithRandomReads()
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	coldTime := totalTime / time.Duration(len(groups))
+	cachedTime := coldTime / 10
+
+	stopSampler := startSampler()
+	start := time.Now()
+	var measured []measure.Measurement
+	err := blocking.Await(ctx, func() error {
+		for _, g := range groups {
+			sample := g.random.sample
+			cached, err := sample.throughput(sample.cached, cachedTime)
+			if err != nil {
+				return err
+			}
+			cold, err := sample.throughput(sample.cold, coldTime)
+			if err != nil {
+				return err
+			}
+			measured = append(measured,
+				measure.Value(metrics.BlockLoad, cold).Of(g.label),
+				measure.Value(metrics.BlockLoadCached, cached).Of(g.label))
+		}
+		return nil
+	})
+	stats := stopSampler()
+	if err != nil {
+		return nil, err
+	}
+	stats.Cache = e.cache
+	return measure.Rounds{measure.NewRound(start, time.Since(start), stats, measured...)}, nil
 }

@@ -1,39 +1,62 @@
-package probes
+package emulator
 
 import (
+	"flag"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 )
+
+type (
+	group  = workload.StreamGroup
+	server = workload.Server
+)
+
+func TestMain(m *testing.M) {
+	// Parallel tests spend most of their time waiting for elections.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	os.Exit(m.Run())
+}
 
 // drainTimeout only guards against a hang.
 const drainTimeout = 2 * time.Minute
 
 // openIdle opens an emulator without starting its load.
-func openIdle(t *testing.T, w workload.Workload) *emulator {
+func openIdle(t *testing.T, w workload.Workload) *Emulator {
 	t.Helper()
-	env := &Env{Dir: t.TempDir(), Duration: time.Second}
-	e, err := Emulation{Workload: w}.open(t.Context(), env, env.Dir)
+	key := natsfs.NewKey()
+	server, err := natsfs.Open(t.Context(), natsfs.Options{
+		StoreDir: t.TempDir(), SyncAlways: w.Server.SyncAlways(), Cipher: natsfs.Cipher(w.Server.Cipher), Key: key,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	e := New(Config{Workload: w, Fraction: 1, SampleBytes: MaxSampleBytes}, server, key, time.Second, nil)
 	t.Cleanup(func() {
-		if err := e.close(t.Context()); err != nil {
+		if err := e.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
+	if err := e.CreateAssets(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
 	e.start = time.Now()
 	return e
 }
 
 // emulateUntilStored runs an emulation until each group that publishes has stored at least n messages.
-func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *emulator {
+func emulateUntilStored(t *testing.T, w workload.Workload, n int64) *Emulator {
 	t.Helper()
 	e := openIdle(t, w)
-	e.startLoad(t.Context())
+	e.StartLoad(t.Context())
 	for _, g := range e.activeGroups() {
 		eventually(t, e, "the messages", func() bool { return storedMessages(g) >= n })
 	}
@@ -50,11 +73,11 @@ func storedMessages(g *emulatedGroup) (n int64) {
 }
 
 // eventually waits for a condition, and fails if the emulator does.
-func eventually(t *testing.T, e *emulator, what string, done func() bool) {
+func eventually(t *testing.T, e *Emulator, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(drainTimeout); !done(); time.Sleep(5 * time.Millisecond) {
-		if e.err() != nil || time.Now().After(deadline) {
-			t.Fatalf("waiting for %s: error %v, stream state %+v", what, e.err(), e.streams[0].store.State())
+		if e.Err() != nil || time.Now().After(deadline) {
+			t.Fatalf("waiting for %s: error %v, stream state %+v", what, e.Err(), e.streams[0].store.State())
 		}
 	}
 }
@@ -64,7 +87,7 @@ func TestEmulationKinds(t *testing.T) {
 	t.Parallel()
 	const all, always = -1, workload.SyncAlways // all that the limit allows
 	for name, tt := range map[string]struct {
-		change              Change
+		change              workloadtest.Change
 		kept, groups, files int
 		fsyncs              bool
 	}{
@@ -106,7 +129,7 @@ func TestEmulationKinds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 500, 1, 2 }
-			e := emulateUntilStored(t, OneGroup(small, tt.change), 40)
+			e := emulateUntilStored(t, workloadtest.OneGroup(small, tt.change), 40)
 			s := e.streams[0]
 			eventually(t, e, "the retained messages", func() bool {
 				state := s.store.State()
@@ -131,7 +154,7 @@ func TestEmulationKinds(t *testing.T) {
 // A stream's Raft log is compacted by a snapshot once it has 8 MiB.
 func TestEmulationSnapshots(t *testing.T) {
 	t.Parallel()
-	w := OneGroup(func(g *group, _ *server) {
+	w := workloadtest.OneGroup(func(g *group, _ *server) {
 		g.Rate, g.Count, g.Consumers, g.Size, g.Stored = 500, 1, nil, 256<<10, 1<<20
 	})
 	e := emulateUntilStored(t, w, 40)
@@ -145,7 +168,7 @@ func TestEmulationSnapshots(t *testing.T) {
 // Each group of an emulator has its own messages, retention and Raft groups.
 func TestEmulationGroups(t *testing.T) {
 	t.Parallel()
-	e := emulateUntilStored(t, MixedGroups(), 20)
+	e := emulateUntilStored(t, workloadtest.MixedGroups(), 20)
 	events, jobs, sessions, archive := e.groups[0], e.groups[1], e.groups[2], e.groups[3]
 	eventually(t, e, "empty work queues", func() bool {
 		return jobs.streams[0].store.State().Msgs+jobs.streams[1].store.State().Msgs == 0
@@ -171,7 +194,7 @@ func TestEmulationGroups(t *testing.T) {
 func TestEmulationOldReaders(t *testing.T) {
 	t.Parallel()
 	const lag = units.Duration(time.Hour)
-	for name, change := range map[string]Change{
+	for name, change := range map[string]workloadtest.Change{
 		"lag":                    func(g *group, _ *server) { g.Consumers[0].Lag = lag },
 		"a work queue's backlog": func(g *group, _ *server) { g.Consumers[0].Lag, g.Config.Retention = lag, "workqueue" },
 		"replay":                 func(g *group, _ *server) { g.Consumers[0].ReplayRate = 300 },
@@ -184,7 +207,7 @@ func TestEmulationOldReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			small := func(g *group, _ *server) { g.Rate, g.Count, g.Consumers[0].Count = 100, 1, 2 }
-			e := emulateUntilStored(t, OneGroup(small, change), 1)
+			e := emulateUntilStored(t, workloadtest.OneGroup(small, change), 1)
 			s := e.streams[0]
 			for _, c := range s.consumers {
 				eventually(t, e, "old messages", func() bool { return c.passed.Load() >= 60 })

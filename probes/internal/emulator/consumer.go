@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/natsfs"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 )
 
@@ -160,7 +161,7 @@ func (c *emulatedConsumer) notifyWhenDue() {
 	s := c.stream
 	for !s.isClosed() && c.awaitSignal(s.started) {
 		wait := max(publishTick, time.Until(c.nextOldMessageDue()))
-		if sleep(s.failure, wait) != nil {
+		if blocking.Sleep(s.failure, wait) != nil {
 			return
 		}
 		c.notify()

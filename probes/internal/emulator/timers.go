@@ -1,4 +1,4 @@
-package probes
+package emulator
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/probes/internal/blocking"
 )
 
 // fullStateInterval is the shortest time between two calls of WriteFullState (flushStreamStateLoop in
@@ -80,7 +81,7 @@ func (w *workloadRound) periodicSync(store *natsfs.Store, onSynced func(time.Dur
 // callPeriodically calls fn after a delay, and again one period after each call has returned. It returns the
 // first error of fn, or nil once ctx is done.
 func callPeriodically(ctx context.Context, delay, period time.Duration, fn func() error) error {
-	for sleep(ctx, delay) == nil {
+	for blocking.Sleep(ctx, delay) == nil {
 		if err := fn(); err != nil {
 			return err
 		}

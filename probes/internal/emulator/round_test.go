@@ -1,0 +1,28 @@
+package emulator
+
+import (
+	"testing"
+	"time"
+)
+
+// Only a backlog that lasts until the end counts, or one that ends the round.
+func TestFinalBacklog(t *testing.T) {
+	samples := func(at func(seconds float64) float64) (all []float64) {
+		for i := range 40 * time.Second / sampleInterval {
+			all = append(all, at((i * sampleInterval).Seconds()))
+		}
+		return all
+	}
+	for name, tt := range map[string]struct {
+		backlogs []float64
+		want     float64
+	}{
+		"a stall at the end": {samples(func(s float64) float64 { return max(0, s-37) }), 0},
+		"growing":            {samples(func(s float64) float64 { return s / 10 }), 3},
+		"ended the round":    {[]float64{0, 0, 0, 5.5}, 5.5},
+	} {
+		if got := backlogSamples(tt.backlogs).final(); got != tt.want {
+			t.Errorf("%s: backlog = %v s, want %v s", name, got, tt.want)
+		}
+	}
+}
