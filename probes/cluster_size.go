@@ -54,7 +54,7 @@ func publishBytes(g workload.StreamGroup) float64 {
 	// A record or a Raft entry, without its payload, is smaller than this.
 	const overhead = 256
 	copies := 2.0 // in the stream, and in its Raft log or the store that stages a batch
-	rewritesBlocks := g.EraseRate > 0 || g.Config.Compression != "" || g.Config.Kind() != workload.KindStream
+	rewritesBlocks := g.EraseRate > 0 || g.Config.Compression != "" || g.Kind() != workload.KindStream
 	if rewritesBlocks {
 		copies++
 	}
@@ -177,6 +177,9 @@ func (p *Cluster) shortage(limits Limits) string {
 // apply returns the part of a workload that runs at this scale.
 func (s clusterScale) apply(requested workload.Workload) workload.Workload {
 	w := requested.Clone()
+	for i, g := range w.Streams {
+		w.Streams[i].SetKeys(g.EffectiveKeys())
+	}
 	s.limitAssets(w)
 	neededCPUs := clusterCPUs(w, requested.WaitsForFsync())
 	for i, original := range requested.Streams {
@@ -194,7 +197,7 @@ func (s clusterScale) apply(requested workload.Workload) workload.Workload {
 			g.Rate = min(g.Rate, proportionalRate)
 		}
 		g.EraseRate = min(g.Rate, g.EraseRate*g.Rate/original.Rate)
-		g.Keys = min(g.EffectiveKeys(), maxClusterKeys(*g))
+		g.Keys = min(g.Keys, maxClusterKeys(*g))
 	}
 	return w
 }
@@ -215,7 +218,7 @@ func clusterCPUs(w workload.Workload, waitsForFsync bool) float64 {
 // maxClusterKeys returns few enough keys for g that puts replace old values within about a second, but at
 // least one key for each consumer and each stream.
 func maxClusterKeys(g workload.StreamGroup) int {
-	history := max(1, g.Config.MaxMsgsPerSubject)
+	history := max(1, g.History())
 	keysFilledPerSecond := int(g.Rate) / history
 	return max(keysFilledPerSecond, g.ConsumerCount(), g.Count)
 }

@@ -185,11 +185,22 @@ func TestRateLimited(t *testing.T) {
 		"10,000 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_000 }), true},
 		"10,001 msg/s":              {with(func(g *group, _ *server) { g.Rate = 10_001 }), false},
 		"two groups of 6,000 msg/s": {&probes.Workload{Emulation: twice}, false},
-		"many keys":                 {with(func(g *group, _ *server) { g.Keys = 1_000_000 }), false},
-		"large messages":            {with(func(g *group, _ *server) { g.Size = 256 << 10 }), false},
-		"many consumers":            {with(func(g *group, _ *server) { g.Consumers[0].Count = 2000 }), false},
-		"sync always":               {with(func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }), false},
-		"failover":                  {&probes.Failover{Emulation: emulator(nil)}, false},
+		"erased blocks":             {with(func(g *group, _ *server) { g.Replicas, g.EraseRate = 1, 50 }), false},
+		"replaying consumers": {with(func(g *group, _ *server) {
+			g.Rate = 10
+			g.Consumers = []workload.ConsumerGroup{{Count: 200, ReplayRate: 4000}}
+		}), false},
+		"staged batches": {with(func(g *group, _ *server) { g.Replicas, g.Rate, g.AtomicBatch = 1, 400, 2 }), false},
+		"one synced Raft log": {with(func(g *group, s *server) {
+			g.Count = 1
+			g.Consumers = nil
+			s.SyncInterval = workload.SyncAlways
+		}), false},
+		"many keys":      {with(func(g *group, _ *server) { g.Keys = 1_000_000 }), false},
+		"large messages": {with(func(g *group, _ *server) { g.Size = 256 << 10 }), false},
+		"many consumers": {with(func(g *group, _ *server) { g.Consumers[0].Count = 2000 }), false},
+		"sync always":    {with(func(_ *group, s *server) { s.SyncInterval = workload.SyncAlways }), false},
+		"failover":       {&probes.Failover{Emulation: emulator(nil)}, false},
 	} {
 		if got := tt.probe.Info().RateLimited; got != tt.want {
 			t.Errorf("%s: RateLimited is %v, want %v", name, got, tt.want)

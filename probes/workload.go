@@ -54,20 +54,17 @@ const maxLiveRate = 10_000
 // lightEnoughForLiveData reports whether the workload may run beside a live server.
 func (p *Workload) lightEnoughForLiveData() bool {
 	w := p.config().ScaledWorkload()
-	var writesPerSecond, bytesPerSecond float64
-	for _, g := range w.Streams {
-		writesPerSecond += emulator.StateWriteRate(g) + g.EraseRate
-		if w.Server.WaitsForFsync(g) || g.AtomicBatch > 0 {
-			writesPerSecond += g.Rate
-		}
-		// Besides writing its messages, a stream reads cold blocks or may write its Raft log.
-		bytesPerSecond += g.ByteRate() + max(g.ByteRate(), g.ColdReadThroughput())
-	}
-	bytesPerSecond += p.Workload.RandomReadThroughput() * p.runningFraction()
+	demand := w.UnbatchedDemand()
+	// The emulator stores fewer keys, but reads as the full store does.
+	randomReads := p.Workload.RandomReadThroughput() * p.runningFraction()
+	readThroughput := demand.ReadThroughput - demand.RandomReads + randomReads
+	// The demand omits messages that are deleted before their writeback, but a live server's fsyncs or its use of
+	// memory can force them to the disk.
+	writeThroughput := max(demand.WriteThroughput, workload.Sum(w, workload.StreamGroup.ByteRate))
 	kvPrefillBytes := workload.Sum(w, emulator.KeyBytes)
 	return w.Rate()+w.GetRate() <= maxLiveRate &&
-		bytesPerSecond <= maxLiveBytesPerSecond &&
-		writesPerSecond <= maxLiveWritesPerSecond &&
+		writeThroughput+readThroughput <= maxLiveBytesPerSecond &&
+		demand.WriteIOPS <= maxLiveWritesPerSecond &&
 		kvPrefillBytes <= maxCanaryQueueBytes
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -18,6 +19,7 @@ import (
 // The note explains a size of the I/O semaphore that depends on more than the version, and is otherwise
 // empty.
 func ResolveServer(s *workload.Server, cpus int) (note string, err error) {
+	s.SyncsNewFiles = natsfs.SyncsNewFiles(cmp.Or(s.Version, natsfs.TestedVersion))
 	if s.Version != "" {
 		s.FixedSemaphore = !natsfs.HasMaxConcurrentIO(s.Version)
 		s.FsyncPerMessage = !natsfs.BatchesFsyncs(s.Version)

@@ -30,6 +30,9 @@ func TestDemand(t *testing.T) {
 		g.Count, g.Rate, c.Count, c.Fanout = 1, 10, 587, 587
 		g.SetKind(KindKV)
 	})
+	replaying := with(func(g *StreamGroup, c *ConsumerGroup) {
+		g.Rate, g.Size, g.Stored, c.Count, c.ReplayRate = 10, 256, 10<<30, 200, 4000
+	})
 	// single returns the demand of one R1 stream.
 	single := func(s Server, g StreamGroup) Demand {
 		g.Count, g.Replicas, g.Size = 1, 1, 200
@@ -58,6 +61,7 @@ func TestDemand(t *testing.T) {
 		{"150 consumers", sized(4, 150).WriteIOPS, 1500, 1520},
 		{"filtered consumers", fannedOut(0).WriteIOPS, 400, 500},
 		{"unfiltered consumers", fannedOut(1383).WriteIOPS, 41_500, 41_600},
+		{"replaying consumers", replaying.WriteIOPS, 1900, 2200},
 		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
 		{"sync always", of(syncAlways, defaultGroup()).Demand().WriteIOPS, 4200, 7000},
 		{"one replica", plain.WriteThroughput - unreplicated.WriteThroughput, 1e6, 1.2e6},

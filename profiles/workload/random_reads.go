@@ -75,18 +75,6 @@ func (g StreamGroup) ServerGetRate() float64 {
 	return g.GetRate / float64(remainingReplicas)
 }
 
-// overwriteRate returns the puts per second that replace a value. If another limit, such as a TTL, leaves
-// only a part of the keys in a bucket, the other puts replace nothing.
-func (g StreamGroup) overwriteRate() float64 {
-	if g.Config.Kind() != KindKV {
-		return 0
-	}
-	atLimits, _ := g.LimitSize() // always known, since the keys limit a bucket
-	bucketSize := max(atLimits, g.Stored)
-	presentShare := min(1, float64(bucketSize)/g.fullHistoryBytes())
-	return g.Rate * presentShare
-}
-
 // WorkingSetSize returns the bytes that the gets and overwrites of g choose from. If the working set grows
 // without limit, known is false and size is larger than any memory.
 func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
@@ -108,7 +96,7 @@ func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 // bucket, and the positions of the oldest values 1/√n.
 func (g StreamGroup) historyShare() float64 {
 	const deviations = 4 // the width of each touched region, in standard deviations
-	history := float64(max(1, g.Config.MaxMsgsPerSubject))
+	history := float64(max(1, g.History()))
 	share := 0.0
 	if g.GetRate > 0 {
 		share += deviations / history

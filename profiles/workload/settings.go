@@ -78,7 +78,7 @@ var StreamSchema = Schema{
 		"storage":          checkStorage,
 	},
 	notCovered: []string{
-		"mirror", "sources", "republish", "allow_msg_ttl", "subject_delete_marker_ttl",
+		"mirror", "sources", "allow_msg_ttl", "subject_delete_marker_ttl",
 		"allow_msg_counter", "allow_msg_schedules", "allow_atomic", "allow_batched",
 	},
 	// Every KV bucket has discard and allow_rollup_hdrs. template_owner is from servers before 2.14.
@@ -86,7 +86,7 @@ var StreamSchema = Schema{
 		"name", "description", "subjects", "max_consumers", "max_msg_size", "discard",
 		"discard_new_per_subject", "no_ack", "placement", "first_seq", "subject_transform",
 		"allow_direct", "mirror_direct", "sealed", "deny_delete", "deny_purge", "allow_rollup_hdrs", "consumer_limits",
-		"metadata", "template_owner",
+		"metadata", "template_owner", "republish",
 	},
 }
 
@@ -105,11 +105,10 @@ var ConsumerSchema = Schema{
 			return setReplicas(&g.FirstConsumers().Config.Replicas, value)
 		},
 	},
-	// These cause redeliveries, reads of old blocks, writes to another stream, or a larger state.
-	notCovered: []string{
-		"backoff", "rate_limit_bps", "direct", "sourcing", "opt_start_seq", "opt_start_time", "max_ack_pending",
-	},
+	notCovered: []string{"max_ack_pending"},
+	// Where and how fast a consumer reads is a property of the load; see ConsumerGroup.Lag and ReplayRate.
 	ignored: []string{
+		"backoff", "rate_limit_bps", "direct", "sourcing", "opt_start_seq", "opt_start_time",
 		"durable_name", "name", "description", "deliver_policy",
 		"ack_wait", "max_deliver", "filter_subject", "filter_subjects", "replay_policy", "sample_freq",
 		"max_waiting", "flow_control", "headers_only", "max_batch", "max_expires", "max_bytes",

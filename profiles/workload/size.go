@@ -95,11 +95,6 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	return size, basis
 }
 
-// fullHistoryBytes returns the bytes that g holds if every key has max_msgs_per_subject values.
-func (g StreamGroup) fullHistoryBytes() float64 {
-	return float64(g.EffectiveKeys()) * float64(g.Config.MaxMsgsPerSubject) * float64(g.RecordSize())
-}
-
 // FullSize returns the bytes that all streams of g hold in their steady state: Stored if that is set,
 // and otherwise what their limits or their consumers leave. known is false if the streams grow without limit.
 func (g StreamGroup) FullSize() (size units.Size, known bool) {
@@ -143,7 +138,7 @@ func (g StreamGroup) StoreSize() units.Size {
 	}
 	bytes := float64(size)
 	streams := float64(g.Count)
-	if g.Config.Kind() == KindKV {
+	if g.Kind() == KindKV {
 		// A block is compacted once half of it is deleted: a real bucket of 102 MiB took 169 to 211 MiB.
 		bytes *= 2
 	} else {
@@ -177,7 +172,9 @@ func (g StreamGroup) Allocation() units.Size {
 
 // LimitSize returns the FullSize that g has without Stored.
 func (g StreamGroup) LimitSize() (size units.Size, known bool) {
-	g.Keys = g.EffectiveKeys() // the default depends on Stored
+	if g.Config.MaxMsgsPerSubject > 0 {
+		g.Keys = g.limitedSubjects() // the default depends on Stored
+	}
 	g.Stored = 0
 	return g.FullSize()
 }
@@ -226,7 +223,7 @@ func (s Server) BlockSize(g StreamGroup) int64 {
 	}
 
 	switch {
-	case g.Config.MaxMsgsPerSubject > 0: // a KV bucket
+	case g.Config.MaxMsgsPerSubject > 0: // even if it is out of reach
 		return medium
 	case s.Encrypted():
 		return encrypted

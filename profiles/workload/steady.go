@@ -27,19 +27,18 @@ func (g StreamGroup) StaysInPageCache() bool {
 // DeletesOldest reports whether each new message makes a full stream of g delete its oldest message.
 // nats-server loads the oldest block to do so (enforceBytesLimit and expireMsgs in filestore.go).
 func (g StreamGroup) DeletesOldest() bool {
-	return !g.drainedByConsumers() && g.Config.MaxMsgsPerSubject == 0 && g.keptRate() > 0
+	return !g.drainedByConsumers() && g.History() == 0 && g.keptRate() > 0
 }
 
-// ColdMessageRate returns the msg/s at which the consumers of c move through the cold blocks of one of their
-// streams. It is 0 if they read from the page cache.
-func (g StreamGroup) ColdMessageRate(c ConsumerGroup) float64 {
-	isBucket := g.Config.MaxMsgsPerSubject > 0
-	lagsBehindWriteback := time.Duration(c.Lag) >= WritebackAge
+// OldMessageRate returns the msg/s at which the consumers of c move through the old messages of one of their
+// streams. It is 0 if they read new messages.
+func (g StreamGroup) OldMessageRate(c ConsumerGroup) float64 {
+	size, known := g.FullSize()
 	switch {
-	case g.StaysInPageCache(), isBucket, c.Count == 0:
+	case c.Count == 0, known && size == 0, g.History() > 0:
 		return 0
-	case lagsBehindWriteback: // the consumers read as fast as their stream grows
-		return g.Rate / float64(g.Count)
+	case time.Duration(c.Lag) >= WritebackAge && !g.StaysInPageCache():
+		return g.Rate / float64(g.Count) // the consumers read as fast as their stream grows
 	}
 	return c.ReplayRate / float64(g.streamsReadBy(c)) // 0 unless the consumers replay
 }
@@ -50,12 +49,15 @@ func (g StreamGroup) streamsReadBy(c ConsumerGroup) int { return min(c.Count, g.
 // ColdReadThroughput returns the bytes per second that g reads sequentially from the volume: the old messages that
 // its limits delete, and the cold messages that its consumers read.
 func (g StreamGroup) ColdReadThroughput() float64 {
+	if g.StaysInPageCache() {
+		return 0
+	}
 	messageRate := 0.0
-	if g.DeletesOldest() && !g.StaysInPageCache() {
+	if g.DeletesOldest() {
 		messageRate = g.keptRate()
 	}
 	for _, c := range g.Consumers {
-		messageRate += g.ColdMessageRate(c) * float64(g.streamsReadBy(c))
+		messageRate += g.OldMessageRate(c) * float64(g.streamsReadBy(c))
 	}
 	return messageRate * float64(g.RecordSize())
 }
@@ -108,17 +110,21 @@ type Cursor struct {
 }
 
 // SteadyState returns the content of stream number position in w.Streams[group]. perBlock is the number of
-// messages in a block, and horizon is the time for which the run is planned.
+// messages in a block, and duration is the time for which the run is planned.
 //
 // There are two exceptions to the layout that type SteadyState shows. If no reader leaves its first block
-// within horizon, the ranges lack their extra block and nothing is skipped. If the stream's true size is less
+// within duration or ColdAge, the ranges lack their extra block and nothing is skipped. If the stream's true size is less
 // than the sum of the ranges, it has its true size, and the ranges shrink in proportion.
-func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.Duration) SteadyState {
+func (w Workload) SteadyState(group, position int, perBlock int64, duration time.Duration) SteadyState {
 	stream := w.stream(group, position)
 	g := stream.group
 	state := SteadyState{Cursors: stream.cursors()}
 	readers := stream.coldReaders(state.Cursors)
 	if len(readers) == 0 {
+		if g.History() > 0 && w.Server.erasesFromFilledBlocks(g) {
+			values := int64(max(1, g.EffectiveKeys()/g.Count)) * int64(g.History())
+			state.Prefill = values + stream.erasePadding(values, perBlock, duration)
+		}
 		return state
 	}
 
@@ -129,7 +135,7 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	if loadsColdBlockEarly {
 		leftInBlock = min(leftInBlock, fastest*firstColdLoadSeconds)
 	}
-	reachesNextBlock := leftInBlock < fastest*horizon.Seconds()
+	reachesNextBlock := leftInBlock < fastest*max(duration, ColdAge).Seconds()
 	if reachesNextBlock {
 		readers.extendRanges(perBlock)
 	}
@@ -139,6 +145,11 @@ func (w Workload) SteadyState(group, position int, perBlock int64, horizon time.
 	state.Cold = !g.StaysInPageCache()
 	if reachesNextBlock && state.Cold && retained >= perBlock {
 		state.Skipped = perBlock - int64(math.Ceil(leftInBlock))
+	}
+	if w.Server.erasesFromFilledBlocks(g) {
+		padded := retained + stream.erasePadding(state.Skipped+retained, perBlock, duration)
+		retained = stream.capToFullSize(padded)
+		state.Skipped += padded - retained
 	}
 	state.Prefill = state.Skipped + retained
 	if g.DeletesOldest() {
@@ -195,11 +206,21 @@ func (s steadyStream) messagesIn(period time.Duration, rate float64) int64 {
 	return int64(rate*period.Seconds() + 1 - s.phase)
 }
 
+// erasePadding returns the messages to store after the first ones, so that the newest blocks of the group are half
+// full on average during a run. An erase rewrites that block, and a run may be far shorter than a block lasts.
+func (s steadyStream) erasePadding(first, perBlock int64, duration time.Duration) int64 {
+	streams := float64(s.group.Count)
+	atHalfTime := int64((float64(s.position) + 0.5) / streams * float64(perBlock))
+	untilHalfTime := int64(s.group.Rate / streams * duration.Seconds() / 2)
+	padding := (atHalfTime - untilHalfTime - first) % perBlock
+	return (padding + perBlock) % perBlock
+}
+
 // cursors returns the cursor of each consumer group in this stream, without its Start.
 func (s steadyStream) cursors() []Cursor {
 	cursors := make([]Cursor, len(s.group.Consumers))
 	for i, c := range s.group.Consumers {
-		rate := s.group.ColdMessageRate(c)
+		rate := s.group.OldMessageRate(c)
 		readsThisStream := s.position < c.Count
 		if rate > 0 && readsThisStream {
 			cursors[i].Rate = rate

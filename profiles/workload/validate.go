@@ -184,8 +184,8 @@ func (g StreamGroup) consumerConflict(c ConsumerGroup) string {
 		return fmt.Sprintf("fan-out %v exceeds the number of consumers, %d", c.Fanout, c.Count)
 	case c.Lag > 0 && c.ReplayRate > 0:
 		return "consumers have either a lag or a replay_rate: make two groups of them"
-	case c.ReplayRate > 0 && g.Config.Kind() != KindStream:
-		return "replay_rate needs a stream with limits retention and no max_msgs_per_subject"
+	case c.ReplayRate > 0 && g.Kind() != KindStream:
+		return "replay_rate needs a stream with limits retention whose subjects stay below max_msgs_per_subject"
 	case workQueue && !acksExplicitly:
 		return "the consumers of a work queue need ack_policy explicit"
 	case replicas > g.Replicas:

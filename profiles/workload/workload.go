@@ -96,8 +96,11 @@ type Server struct {
 
 	// The fields below are derived from Version before a run.
 
-	// FsyncPerMessage reports that the server cannot batch the fsyncs of a replicated stream.
+	// FsyncPerMessage reports that the server is older than 2.15, and cannot batch the fsyncs of a replicated stream
+	// or an atomic batch.
 	FsyncPerMessage bool `yaml:"-" json:"fsync_per_message,omitempty"`
+	// SyncsNewFiles reports that a store which syncs its writes also syncs the directory of each new file.
+	SyncsNewFiles bool `yaml:"-" json:"syncs_new_files,omitempty"`
 	// FixedSemaphore reports that the server lacks the setting max_concurrent_io.
 	FixedSemaphore bool `yaml:"-" json:"fixed_semaphore,omitempty"`
 }
@@ -311,22 +314,6 @@ func (g StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
 // PublishRate returns the publishes per second, each of which is a message or an atomic batch.
 func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize()) }
 
-// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. If Keys is not
-// set, a KV bucket has as many keys as fill Stored, or DefaultKeys if Stored is not set either.
-func (g StreamGroup) EffectiveKeys() int {
-	history := int64(g.Config.MaxMsgsPerSubject)
-	isBucket := history > 0
-	switch {
-	case g.Keys > 0 || !isBucket:
-		return g.Keys
-	case g.Stored > 0:
-		values := int64(g.Stored) / g.RecordSize()
-		keys := max(1, values/history)
-		return int(min(keys, MaxKeys))
-	}
-	return DefaultKeys
-}
-
 // CountConsumers returns the number of consumers whose settings match.
 func (g StreamGroup) CountConsumers(match func(ConsumerConfig) bool) (n int) {
 	for _, c := range g.Consumers {
@@ -432,13 +419,3 @@ func (s Server) SyncsEachMessage(g StreamGroup) bool { return s.WaitsForFsync(g)
 
 // AssetsWithFiles returns the number of streams and consumers of g that have files.
 func (g StreamGroup) AssetsWithFiles() int { return g.Count + g.DurableConsumers() }
-
-// ReadersPerMessage returns an upper bound on the mean number of consumers that receive a message of g.
-func (g StreamGroup) ReadersPerMessage() float64 {
-	var readers float64
-	for _, c := range g.Consumers {
-		consumersPerStream := math.Ceil(float64(c.Count) / float64(g.Count))
-		readers += min(c.EffectiveFanout(), consumersPerStream)
-	}
-	return readers
-}

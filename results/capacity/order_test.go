@@ -180,10 +180,14 @@ func TestOneRecommendationPerVendor(t *testing.T) {
 
 // increases are the ways to add load to a stream group. A factor is above 1.
 var increases = map[string]func(g *workload.StreamGroup, factor float64){
-	"rate":      func(g *workload.StreamGroup, factor float64) { g.Rate *= factor },
-	"gets":      func(g *workload.StreamGroup, factor float64) { g.GetRate = factor * (g.GetRate + 1) },
-	"consumers": func(g *workload.StreamGroup, factor float64) { g.Consumers[0].Count *= int(factor + 1) },
-	"fan-out":   func(g *workload.StreamGroup, factor float64) { g.Consumers[0].Fanout = factor },
+	"rate": func(g *workload.StreamGroup, factor float64) { g.Rate *= factor },
+	"gets": func(g *workload.StreamGroup, factor float64) { g.GetRate = factor * (g.GetRate + 1) },
+	"consumers": func(g *workload.StreamGroup, factor float64) {
+		if !g.Config.RemovesOnAck() || g.ConsumerCount() >= g.Count { // a queue's first consumer saves its writeback
+			g.Consumers[0].Count *= int(factor + 1)
+		}
+	},
+	"fan-out": func(g *workload.StreamGroup, factor float64) { g.Consumers[0].Fanout = factor },
 	"size": func(g *workload.StreamGroup, factor float64) {
 		if !g.HasRandomReads() { // larger values leave fewer keys in a bucket, and fill its blocks less
 			g.Size *= units.Size(factor + 1)

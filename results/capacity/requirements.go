@@ -25,8 +25,8 @@ const (
 
 // One fsync on ext4 causes fsyncWrites device writes with fsyncBytes in total: the data and a journal commit.
 const (
-	fsyncWrites = 3
-	fsyncBytes  = 24 << 10
+	fsyncWrites = 1 + workload.CommitWrites
+	fsyncBytes  = workload.SmallWriteBytes + workload.CommitBytes
 )
 
 const gib = 1 << 30

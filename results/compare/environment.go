@@ -84,6 +84,7 @@ func effectiveWorkload(w workload.Workload) workload.Workload {
 	w.Server.Version = ""
 	w.Server.FixedSemaphore = false
 	w.Server.FsyncPerMessage = w.Server.FsyncPerMessage && w.WaitsForFsync()
+	w.Server.SyncsNewFiles = w.Server.SyncsNewFiles && w.SerialFsyncs() > 0
 	w.Server.MaxFileStore = 0 // it changes no measurement
 	// Assumed memory describes the host. Without random reads, the memory is only a threshold.
 	if w.Server.MemoryAssumed || !w.HasRandomReads() {

@@ -49,7 +49,7 @@ func clusterNotTested(run *results.Run) []string {
 // clusterNotes returns a caveat if the workload has gets or KV puts. These read random blocks, which in the
 // small test streams of a running cluster are always cached.
 func clusterNotes(w workload.Workload) []string {
-	hasPuts := func(g workload.StreamGroup) bool { return g.Rate > 0 && g.Config.Kind() == workload.KindKV }
+	hasPuts := func(g workload.StreamGroup) bool { return g.Rate > 0 && g.Kind() == workload.KindKV }
 	if w.GetRate() == 0 && !slices.ContainsFunc(w.Streams, hasPuts) {
 		return nil
 	}

@@ -161,7 +161,7 @@ func describeGroup(g workload.StreamGroup) string {
 	if g.Config.Compression != "" {
 		details += ", " + g.Config.Compression
 	}
-	streams := withDetail(units.Plural(g.Count, streamNouns[g.Config.Kind()]), details)
+	streams := withDetail(units.Plural(g.Count, streamNouns[g.Kind()]), details)
 	parts := []string{formatRate(g.Rate), formatSize(g.Size), streams}
 	for _, c := range g.Consumers {
 		parts = append(parts, describeConsumers(g, c))

@@ -42,7 +42,7 @@ func (r Check) volumeNotTested() []string {
 	if r.ranWorkload() && !hasColdReaders(run.Workload) {
 		items = append(items, "lagging or replaying consumers")
 	}
-	lacksGets := func(g workload.StreamGroup) bool { return g.Config.Kind() == workload.KindKV && g.GetRate == 0 }
+	lacksGets := func(g workload.StreamGroup) bool { return g.Kind() == workload.KindKV && g.GetRate == 0 }
 	if r.ranWorkload() && slices.ContainsFunc(run.Workload.Streams, lacksGets) {
 		items = append(items, "KV gets (use --get-rate)")
 	}
@@ -94,7 +94,8 @@ func allSizesKnown(w workload.Workload) bool { return groupsOfUnknownSize(w) == 
 // hasColdReaders reports whether any consumer of w reads cold blocks.
 func hasColdReaders(w workload.Workload) bool {
 	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
-		return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return g.ColdMessageRate(c) > 0 })
+		readsOld := func(c workload.ConsumerGroup) bool { return g.OldMessageRate(c) > 0 }
+		return !g.StaysInPageCache() && slices.ContainsFunc(g.Consumers, readsOld)
 	})
 }
 

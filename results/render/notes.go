@@ -125,6 +125,20 @@ func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []s
 	if g.Config.Compression == workload.CompressionS2 {
 		add("messages are assumed to be incompressible, so compression saves no I/O or space")
 	}
+	if g.Config.Kind() != g.Kind() && g.Keys == 0 {
+		add("no subject reaches max_msgs_per_subject if there are %s or more; for fewer, set --keys",
+			units.Comma(workload.DefaultKeys))
+	}
+	if server.OverwritingEraseRate(g) > 0 {
+		add("each erase follows its publish; erasing an older message rewrites a full block of %s",
+			formatBytes(server.BlockSize(g)))
+	}
+	newer := server
+	newer.SyncsNewFiles = true
+	if server.Version == "" && newer.SerialFsyncs(g) > server.SerialFsyncs(g) {
+		add("from nats-server 2.15.4, each stream waits for %s fsyncs/s instead of %s; for those releases, "+
+			"use --server-version 2.15.4", units.Number(newer.SerialFsyncs(g)), units.Number(server.SerialFsyncs(g)))
+	}
 	if mayScanSourcesAtStartup(server) && slices.Contains(g.NotCovered, "stream sources") {
 		add("nats-server %s may read all of a stream with sources at every start, which then takes as long as after "+
 			"a crash", server.Version)

@@ -230,7 +230,7 @@ func (r Plan) scarcestShareUpgrade() string {
 // would mislead, because a trial scales the whole workload w, including its streams and consumers.
 func describeLoad(w workload.Workload, l capacity.Load) string {
 	parts := []string{units.Plural(l.Streams, "stream"), units.Plural(l.Consumers, "consumer")}
-	if len(w.Streams) == 1 && w.Streams[0].Config.Kind() == workload.KindKV {
+	if len(w.Streams) == 1 && w.Streams[0].Kind() == workload.KindKV {
 		parts = []string{units.Plural(l.Streams, "bucket"), units.Plural(l.Consumers, "watcher")}
 	}
 	if gets := w.Scaled(l.Factor).GetRate(); gets > 0 {

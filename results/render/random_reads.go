@@ -35,8 +35,15 @@ func describeMemory(w workload.Workload) string {
 			clauses = append(clauses, withSubject(w.Subject(i), describeMisses(w.Streams[i], reads)))
 		}
 	}
+	if w.RandomReadThroughput() > 0 {
+		clauses = append(clauses, workingSetAdvice)
+	}
 	return strings.Join(clauses, "; ")
 }
+
+// workingSetAdvice names the setting that replaces the assumption of uniform access.
+const workingSetAdvice = "if clients use only a part of the data, or write their keys in turn, " +
+	"set working_set in a profile"
 
 // describeMisses returns a text such as "with uniform access to 1.5 GiB, 60% of the puts read a block of 4.0
 // MiB".
@@ -163,7 +170,8 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 	d.cause = "random reads"
 	d.evidence = []string{fmt.Sprintf(evidenceFormat,
 		formatValue(use.Demand, units.BytesPerSecond), formatValue(use.Capacity.Value, units.BytesPerSecond))}
-	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + fasterReads
+	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + fasterReads +
+		". This assumes uniform access: " + workingSetAdvice
 	return true
 }
 

@@ -198,13 +198,15 @@ func (s *Stream) CountReaders(slot int64) (n int) {
 	return n
 }
 
-// Erases reports whether the stream's message n is erased after it is stored.
+// Erases reports whether the stream's message n is erased after it is stored. The streams of a group take turns,
+// so that their erases are spread evenly.
 func (s *Stream) Erases(n int64) bool {
 	if s.Group.EraseRate == 0 {
 		return false
 	}
 	share := s.Group.EraseRate / s.Group.Rate
-	return int64(float64(n+1)*share) > int64(float64(n)*share)
+	phase := float64(s.Position) / float64(s.Group.Count)
+	return int64(float64(n+1)*share+phase) > int64(float64(n)*share+phase)
 }
 
 // JetStreamConfig returns the stream's settings for the JetStream API.

@@ -70,6 +70,10 @@ func storeSelectBlock(fs unsafe.Pointer, seq uint64) unsafe.Pointer
 //go:linkname blockClearCache github.com/nats-io/nats-server/v2/server.(*msgBlock).clearCacheAndOffset
 func blockClearCache(mb unsafe.Pointer)
 
+//nats:func (mb *msgBlock) flushPendingMsgs() error
+//go:linkname blockFlushPending github.com/nats-io/nats-server/v2/server.(*msgBlock).flushPendingMsgs
+func blockFlushPending(mb unsafe.Pointer) error
+
 //nats:func (mb *msgBlock) lastChecksum() []byte
 //go:linkname blockLastChecksum github.com/nats-io/nats-server/v2/server.(*msgBlock).lastChecksum
 func blockLastChecksum(mb unsafe.Pointer) []byte

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 	"unsafe"
 
@@ -111,13 +113,50 @@ func (s *Store) SkipMsg() error {
 }
 
 // EraseMsg is RemoveMsg with erasure, the default of nats-server's API: it rewrites and syncs the
-// message's block.
+// message's block. It first writes the message to its file, as the flush loop has done by the time that a
+// client asks for an erase. nats-server would otherwise erase it in memory only.
 func (s *Store) EraseMsg(seq uint64) (bool, error) {
+	if err := s.flushLastBlock(); err != nil {
+		return false, fmt.Errorf("write the messages of stream %q: %w", s.cfg.Name, err)
+	}
 	erased, err := s.ss.EraseMsg(seq)
 	if err != nil && !errors.Is(err, server.ErrStoreMsgNotFound) {
 		return erased, fmt.Errorf("erase message %d of stream %q: %w", seq, s.cfg.Name, err)
 	}
 	return erased, nil
+}
+
+// flushLastBlock writes the pending messages of a store with AsyncFlush, without an fsync.
+func (s *Store) flushLastBlock() error {
+	lock := s.layout.storeMutex(s.fs)
+	lock.RLock()
+	block := s.layout.lastBlock(s.fs)
+	lock.RUnlock()
+	if block == nil { // the store is closed
+		return nil
+	}
+	return blockFlushPending(block)
+}
+
+// SyncNewFile creates a file in the store's directory, syncs the directory under the store's lock, and removes the
+// file. It stands in for a directory sync of a newer release; see SyncsNewFiles.
+func (s *Store) SyncNewFile() error {
+	if runtime.GOOS == "windows" { // it cannot sync a directory
+		return nil
+	}
+	lock := s.layout.storeMutex(s.fs)
+	lock.Lock()
+	defer lock.Unlock()
+	dir, err := os.Open(s.dir)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	path := filepath.Join(s.dir, "new")
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), os.Remove(path))
 }
 
 // Snapshot writes the pending messages and returns the stream's state as a Raft snapshot holds it.
@@ -136,9 +175,12 @@ func (s *Store) Snapshot() ([]byte, error) {
 // CommitBatch does the I/O of an atomic batch in a stream with one replica (processJetStreamAtomicBatchMsg in
 // nats-server's stream.go). It writes the payloads to a temporary staging store and fsyncs them, calls
 // storeMessages to put them into the stream, and deletes the staging store. With SyncAlways, the messages
-// share one fsync of the stream.
-func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], storeMessages func() error) (err error) {
-	staging, err := s.openStagingStore(stream)
+// share one fsync of the stream. Without syncsBatch, as before nats-server 2.15, the staging store is not synced
+// and the messages share nothing.
+func (s *Server) CommitBatch(
+	stream *Store, payloads iter.Seq[[]byte], syncsBatch bool, storeMessages func() error,
+) (err error) {
+	staging, err := s.openStagingStore(stream, syncsBatch)
 	if err != nil {
 		return err
 	}
@@ -155,7 +197,7 @@ func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], storeMess
 		return err
 	}
 
-	if !stream.cfg.SyncAlways {
+	if !stream.cfg.SyncAlways || !syncsBatch {
 		return storeMessages()
 	}
 	stream.setSyncOnFlush(true)
@@ -170,14 +212,14 @@ func (s *Server) CommitBatch(stream *Store, payloads iter.Seq[[]byte], storeMess
 const stagingName = "batch"
 
 // openStagingStore creates the staging store for an atomic batch of a stream.
-func (s *Server) openStagingStore(stream *Store) (*Store, error) {
+func (s *Server) openStagingStore(stream *Store, synced bool) (*Store, error) {
 	return s.OpenStore(filepath.Join(stream.dir, "batches", stagingName), StoreConfig{
 		Name:        stagingName,
 		BlockSize:   batchBlockSize,
 		AsyncFlush:  true,
 		Cipher:      stream.cfg.Cipher,
 		Key:         stream.cfg.Key,
-		syncOnFlush: true,
+		syncOnFlush: synced,
 	})
 }
 

@@ -4,36 +4,21 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/sys/linux"
 	"storebench/internal/sys/sampling"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
-// The fsyncs and O_SYNC writes of nats-server's operations, as counted with strace.
+// The file system's journal, for which the kernel charges no process. There is at most one commit per fsync,
+// besides the periodic commits.
 const (
-	atomicWriteFsyncs = 2 // a snapshot, or with sync always a consumer's state: the file and its directory
-	eraseFsyncs       = 1
-	stagedBatchFsyncs = 5 // an atomic batch with one replica creates and syncs a store
+	maxCommitBytes   = 2 * workload.CommitBytes // the most that was observed
+	commitsPerSecond = 1                        // periodic
 )
 
-// The cost of the file system's journal, for which the kernel charges no process. The sizes are those of
-// ext4. There is at most one commit per fsync, besides the periodic commits.
-const (
-	commitWrites     = 2
-	commitBytes      = 20 << 10        // typically
-	maxCommitBytes   = 2 * commitBytes // the most that was observed
-	commitsPerSecond = 1               // periodic
-)
-
-const (
-	// smallWriteBytes is what a small write costs on a device: one block of the file system.
-	smallWriteBytes = 4096
-	// foreignWriteFactor is the multiple of the workload's own writes beyond which the device must have
-	// another user.
-	foreignWriteFactor = 1.25
-)
+// foreignWriteFactor is the multiple of the workload's own writes beyond which the device must have another user.
+const foreignWriteFactor = 1.25
 
 // ioCounts are the counts of a round from the start of its load until a point in time.
 type ioCounts struct {
@@ -114,7 +99,7 @@ func (m *demandMeter) sample(now time.Time) {
 	kernelMissesWrites := float64(dirtied) < counts.streamBytes/2
 	if kernelMissesWrites {
 		smallWrites := counts.stateWrites + counts.fsyncs
-		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + smallWrites*smallWriteBytes
+		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + smallWrites*workload.SmallWriteBytes
 	}
 	m.samples = append(m.samples, counts)
 }
@@ -126,7 +111,7 @@ func (c *ioCounts) addGroup(server workload.Server, g *emulatedGroup) {
 		stats := raft.Stats()
 		logAppends += float64(stats.Appends)
 		c.logBytes += float64(stats.Bytes)
-		c.fsyncs += float64(stats.Snapshots) * atomicWriteFsyncs
+		c.fsyncs += float64(stats.Snapshots) * g.costs.Snapshot.Total()
 	}
 	for _, s := range g.streams {
 		c.messages += float64(s.stored.Load())
@@ -136,7 +121,7 @@ func (c *ioCounts) addGroup(server workload.Server, g *emulatedGroup) {
 	c.streamBytes += float64(g.storedBytes.Load())
 	stateWrites := float64(g.stateWrites.Load())
 	if server.WaitsForFsync(g.StreamGroup) {
-		c.fsyncs += logAppends + stateWrites*atomicWriteFsyncs
+		c.fsyncs += logAppends*g.costs.LogAppend.Total() + stateWrites*g.costs.StateWrite.Total()
 	} else {
 		c.stateWrites += stateWrites
 	}
@@ -246,17 +231,17 @@ func (m *demandMeter) estimateWrites(total ioCounts, shortfall float64) writeEst
 	// More messages do not make a consumer write its state more often than once per interval. The limit is
 	// divided by shortfall because atFullRate multiplies by it.
 	consumers := float64(workload.Sum(m.round.workload, workload.StreamGroup.DurableConsumers))
-	maxStateWriteRate := consumers / natsfs.StateWriteInterval.Seconds()
+	maxStateWriteRate := consumers * workload.MaxStateWriteRate
 	stateWrites := min(total.stateWrites, maxStateWriteRate*total.seconds/shortfall)
 
-	dataBytes := m.dataBytes(total)
+	dataBytes := max(m.dataBytes(total), m.rewritingBytes(total, shortfall))
 	dataWrites := dataBytes / workload.RequestSize
 	commits := total.fsyncs + commitsPerSecond*total.seconds
 	return writeEstimate{
 		minWrites:    dataWrites,
-		maxWrites:    stateWrites + total.fsyncs + commits*commitWrites + dataWrites,
+		maxWrites:    stateWrites + total.fsyncs + commits*workload.CommitWrites + dataWrites,
 		minBytes:     dataBytes,
-		typicalBytes: dataBytes + commits*commitBytes,
+		typicalBytes: dataBytes + commits*workload.CommitBytes,
 		maxBytes:     dataBytes + commits*maxCommitBytes,
 	}
 }
@@ -278,8 +263,29 @@ func (m *demandMeter) dataBytes(total ioCounts) float64 {
 	// Whatever was subtracted, the state writes and fsyncs reach the volume. The estimate therefore has a
 	// floor, which assumes half a file system block for each of them.
 	smallWrites := total.stateWrites + total.fsyncs
-	minBytes := smallWrites * smallWriteBytes / 2
+	minBytes := smallWrites * workload.SmallWriteBytes / 2
 	return max(bytes, minBytes)
+}
+
+// rewritingBytes returns the bytes of file data that the groups which rewrite blocks need in the long run, for the
+// messages of the round. It comes from the cost model, because a round may end before a block is due to be
+// compacted or compressed, and because the kernel does not count the writes of every file system.
+func (m *demandMeter) rewritingBytes(total ioCounts, shortfall float64) float64 {
+	server := m.round.workload.Server
+	var bytes float64
+	for i, whole := range m.round.config.Workload.Streams {
+		if server.RewriteThroughput(whole) == 0 {
+			continue
+		}
+		var counts ioCounts
+		counts.addGroup(server, m.round.groups[i])
+		bytes += server.BlockThroughput(whole) * m.round.share * total.seconds / shortfall
+		bytes += counts.stateWrites * workload.SmallWriteBytes
+		if server.LogReachesDisk(whole) {
+			bytes += counts.logBytes
+		}
+	}
+	return bytes
 }
 
 // deviceCountsOnlyUs reports whether the device has statistics, and wrote little more than this process can

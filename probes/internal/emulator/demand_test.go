@@ -14,6 +14,7 @@ import (
 func TestDemandAddsGroups(t *testing.T) {
 	groupWith := func(persistMode string, fsyncs int64) *emulatedGroup {
 		g := &emulatedGroup{StreamGroup: group{Replicas: 1, Config: workload.StreamConfig{PersistMode: persistMode}}}
+		g.costs = server{SyncInterval: workload.SyncAlways}.Costs(g.StreamGroup)
 		g.storedBytes.Store(1000)
 		g.stateWrites.Store(10)
 		g.fsyncs.Store(fsyncs)
@@ -23,7 +24,7 @@ func TestDemandAddsGroups(t *testing.T) {
 	for _, g := range []*emulatedGroup{groupWith(workload.PersistAsync, 0), groupWith("", 5)} {
 		got.addGroup(server{SyncInterval: workload.SyncAlways}, g)
 	}
-	want := ioCounts{streamBytes: 2000, stateWrites: 10, fsyncs: 5 + 10*atomicWriteFsyncs}
+	want := ioCounts{streamBytes: 2000, stateWrites: 10, fsyncs: 5 + 10*2}
 	if got != want {
 		t.Errorf("counts = %+v, want %+v", got, want)
 	}
@@ -46,9 +47,9 @@ func TestDemandExcludesOtherPrograms(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ writes, bytes, wantIOPS, wantThroughput float64 }{
 		"only the workload": {4200, 27e6, 420, 2.7e6},
-		"another program":   {90_000, 900e6, 0, (own.dirtiedBytes + 50*commitBytes) / seconds},
+		"another program":   {90_000, 900e6, 0, (own.dirtiedBytes + 50*workload.CommitBytes) / seconds},
 		"a few more writes": {
-			4500, 30e6, (4000 + 40 + 50*commitWrites + 100) / seconds, (own.dirtiedBytes + 100*commitBytes) / seconds,
+			4500, 30e6, (4000 + 40 + 50*workload.CommitWrites + 100) / seconds, (own.dirtiedBytes + 100*workload.CommitBytes) / seconds,
 		},
 		"writeback is deferred": {50, 1e6, 100 / seconds, own.dirtiedBytes / seconds},
 	} {

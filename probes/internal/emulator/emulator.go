@@ -52,7 +52,6 @@ type Config struct {
 type Emulator struct {
 	config   Config
 	workload workload.Workload // the part that runs
-	horizon  time.Duration     // see Config.horizon
 	key      natsfs.Key
 	server   *natsfs.Server
 	groups   []*emulatedGroup
@@ -78,7 +77,6 @@ const setupConcurrency = 64
 func New(p Config, server *natsfs.Server, key natsfs.Key, expected time.Duration, meter *activity.Meter) *Emulator {
 	e := &Emulator{
 		workload: p.ScaledWorkload(),
-		horizon:  p.horizon(),
 		key:      key,
 		server:   server,
 		config:   p,
@@ -88,10 +86,15 @@ func New(p Config, server *natsfs.Server, key natsfs.Key, expected time.Duration
 		closed:   make(chan struct{}),
 	}
 	e.failure, e.fail = context.WithCancelCause(context.Background())
+	linked := e.workload.Server
+	linked.SyncsNewFiles = natsfs.SyncsNewFiles(natsfs.TestedVersion)
 	specs := p.randomReadSpecs()
 	for i, config := range e.workload.Streams {
 		g := &emulatedGroup{
 			StreamGroup:  config,
+			costs:        e.workload.Server.Costs(config),
+			linkedCosts:  linked.Costs(config),
+			isBucket:     config.Kind() == workload.KindKV,
 			label:        e.workload.Subject(i),
 			payloads:     natsfs.NewPayloadPool(int64(config.Size)),
 			storeLatency: newSharedRecorder(config.Count, expected),

@@ -1,13 +1,16 @@
 package emulator
 
 import (
+	"errors"
 	"flag"
+	"math"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/writeback"
 	"storebench/internal/testutil/workloadtest"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -222,5 +225,56 @@ func TestEmulationOldReaders(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// Every erase replaces the file of its block, even if the stream has only buffered the message. That block is half
+// full on average, however short the run is.
+func TestEraseRewritesBlock(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]workloadtest.Change{
+		"R3":           nil,
+		"async":        func(g *group, _ *server) { g.Replicas, g.Config.PersistMode = 1, "async" },
+		"small stream": func(g *group, _ *server) { g.Config.MaxBytes = 1 << 20 },
+		"KV bucket":    func(g *group, _ *server) { g.Keys, g.Config.MaxMsgsPerSubject = 100, 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			quiet := func(g *group, _ *server) { g.Count, g.Rate, g.EraseRate, g.Consumers = 1, 10, 5, nil }
+			s := openIdle(t, workloadtest.OneGroup(quiet, change)).streams[0]
+			newestBlock := func() os.FileInfo {
+				blocks := writeback.Blocks(s.store.Dir())
+				info, err := os.Stat(blocks[len(blocks)-1])
+				if err != nil {
+					t.Fatal(err)
+				}
+				return info
+			}
+			for n := range int64(3) {
+				before := newestBlock()
+				seq, err := s.storeMessage(s.publishOp(n), 0)
+				if err := errors.Join(err, s.apply(streamOp{removeSeq: seq, erase: true})); err != nil {
+					t.Fatal(err)
+				}
+				if os.SameFile(before, newestBlock()) {
+					t.Errorf("erase %d did not rewrite its block", n)
+				}
+			}
+			if fill := float64(newestBlock().Size()) / float64(s.blockSize); math.Abs(fill-0.5) > 0.05 {
+				t.Errorf("the block is %.0f%% full, want 50%%", 100*fill)
+			}
+		})
+	}
+}
+
+// A smaller copy of a stream has fewer keys, which must not bring its limit per subject within reach.
+func TestUnreachedLimitStaysOutOfReach(t *testing.T) {
+	w := workloadtest.OneGroup(func(g *group, _ *server) {
+		g.Keys = 100_000_000
+		g.Config = workload.StreamConfig{MaxMsgsPerSubject: 100, MaxAge: units.Duration(24 * time.Hour)}
+	})
+	g := Config{Workload: w, Fraction: 0.5, SampleBytes: MinSampleBytes}.ScaledWorkload().Streams[0]
+	if g.HasRandomReads() || !g.DeletesOldest() || w.Server.BlockSize(g) != w.Server.BlockSize(w.Streams[0]) {
+		t.Errorf("%+v, want a plain stream with the same blocks", g)
 	}
 }

@@ -12,16 +12,22 @@ import (
 type emulatedGroup struct {
 	workload.StreamGroup
 	label        string // names the group in its measurements; see measure.Measurement.Of
+	isBucket     bool
 	streams      []*emulatedStream
 	payloads     *natsfs.PayloadPool
 	storeLatency *sharedRecorder // from when a message was due until it was stored
 	random       randomReads
+	// costs are those of the workload's release of nats-server, and linkedCosts those of the code that runs.
+	costs, linkedCosts workload.OperationCosts
 
 	// The I/O that the stores were asked for, apart from the Raft logs and the periodic syncs.
 	storedBytes atomic.Int64
 	stateWrites atomic.Int64 // of consumers
 	fsyncs      atomic.Int64
 }
+
+// countSyncs counts the synced writes of one operation.
+func (g *emulatedGroup) countSyncs(cost workload.SyncedWrites) { g.fsyncs.Add(int64(cost.Total())) }
 
 // backlog returns the age of the group's oldest unfinished work: a message that is due but not stored, a get
 // that is due but not answered, or a delivery that is not acknowledged.

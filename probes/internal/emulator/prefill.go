@@ -27,7 +27,6 @@ import (
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
 	"storebench/probes/internal/blocking"
-	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
 
@@ -112,6 +111,9 @@ func (s *emulatedStream) fillOld(ctx context.Context, filler *prefiller) error {
 	oldMessages := s.steady.Prefill - s.steady.Dirty
 	bucketValues := int64(s.Keys * valuesPerKey(s.Group))
 	count := max(oldMessages, bucketValues)
+	if !s.group.isBucket && (s.Group.Config.RemovesOnAck() || s.Group.EraseRate > 0) {
+		count = oldMessages // more messages would change the blocks that acks and erases replace
+	}
 	if count == 0 {
 		return nil
 	}
@@ -223,7 +225,7 @@ func (s *emulatedStream) appendMessages(ctx context.Context, store *natsfs.Store
 func (s *emulatedStream) warmUpBucket() error {
 	// One pass is not enough, because each garbage collection drops the loaded blocks while the heap grows.
 	const passes = 3
-	if s.Group.Config.Kind() != workload.KindKV || s.Group.Rate == 0 {
+	if !s.group.isBucket || s.Group.Rate == 0 {
 		return nil
 	}
 	perBlock := uint64(s.messagesPerBlock())

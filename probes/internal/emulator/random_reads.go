@@ -184,7 +184,7 @@ func (s *emulatedStream) get(n int64) error {
 	// This get must find its block in the heap, so it asks for the newest message, or always for the same
 	// key.
 	subject := ">"
-	if s.Group.Config.Kind() == workload.KindKV {
+	if s.group.isBucket {
 		subject = s.Subject(0)
 	}
 	_, err := s.store.LoadLastMsg(subject)

@@ -8,7 +8,6 @@ import (
 	"math"
 	"time"
 
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
@@ -46,10 +45,10 @@ func (p Config) scaledWithAllKeys() workload.Workload {
 	w := p.Workload.Clone()
 	for i := range w.Streams {
 		g := &w.Streams[i]
+		g.SetKeys(scaleCount(g.EffectiveKeys()))
 		g.Rate *= share
 		g.EraseRate *= share
 		g.GetRate *= share
-		g.Keys = scaleCount(g.EffectiveKeys())
 		g.Count = scaleCount(g.Count)
 		for j := range g.Consumers {
 			c := &g.Consumers[j]
@@ -85,7 +84,7 @@ func (p Config) ScaledWorkload() workload.Workload {
 }
 
 // valuesPerKey returns the number of values that the prefill stores for each key of g.
-func valuesPerKey(g workload.StreamGroup) int { return cmp.Or(g.Config.MaxMsgsPerSubject, 1) }
+func valuesPerKey(g workload.StreamGroup) int { return cmp.Or(g.History(), 1) }
 
 // KeyBytes returns the size of the values with which the KV buckets of g are filled.
 func KeyBytes(g workload.StreamGroup) int64 {
@@ -135,12 +134,11 @@ func similarStreamSets(w workload.Workload, horizon time.Duration) []similarStre
 		for position := 0; position < g.Count; {
 			count := max(1, position/growthDivisor)
 			count = min(count, g.Count-position)
-			sets = append(sets, similarStreams{
-				StreamGroup: g,
-				count:       int64(count),
-				blockSize:   blockSize,
-				content:     w.SteadyState(i, position, messagesPerBlock, horizon),
-			})
+			content := w.SteadyState(i, position, messagesPerBlock, horizon)
+			if g.EraseRate > 0 && content.Prefill > 0 { // the newest block may be fuller in another stream or round
+				content.Prefill += messagesPerBlock
+			}
+			sets = append(sets, similarStreams{StreamGroup: g, count: int64(count), blockSize: blockSize, content: content})
 			position += count
 		}
 	}
@@ -240,26 +238,15 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 }
 
 // emulationCPUs returns the number of CPUs that g keeps busy, apart from its random reads.
-func emulationCPUs(g workload.StreamGroup) float64 {
-	// Storing new messages and loading cold blocks.
-	cpus := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + g.ColdReadThroughput()*cpuPerColdByte
-	// Delivering old messages to the consumers that replay.
-	for _, c := range g.Consumers {
-		cpus += c.ReplayRate * c.EffectiveFanout() * cpuPerDelivery
-	}
-	// Delivering new messages and writing the consumers' states.
-	cpus += g.Rate*g.ReadersPerMessage()*cpuPerDelivery + StateWriteRate(g)*cpuPerStateWrite
+func emulationCPUs(server workload.Server, g workload.StreamGroup) float64 {
+	// Storing new messages, and loading and rewriting blocks.
+	blockBytes := g.ColdReadThroughput() + server.RewriteThroughput(g)
+	cpus := g.Rate*cpuPerMessage + g.ByteRate()*cpuPerByte + blockBytes*cpuPerColdByte
+	// Delivering messages and writing the consumers' states.
+	cpus += g.DeliveryRate()*cpuPerDelivery + g.StateWriteRate()*cpuPerStateWrite
 	// The fixed cost of each stream and durable consumer.
 	cpus += float64(g.AssetsWithFiles()) * cpuPerAsset
 	return cpus
-}
-
-// StateWriteRate returns an upper bound on the state writes per second of the consumers of g.
-func StateWriteRate(g workload.StreamGroup) float64 {
-	const updatesPerDelivery = 2 // the delivery and its ack
-	updates := updatesPerDelivery * g.Rate * g.ReadersPerMessage()
-	oncePerInterval := float64(g.DurableConsumers()) / natsfs.StateWriteInterval.Seconds()
-	return min(updates, oncePerInterval)
 }
 
 // SetupTimeout returns the time allowed to create and fill the streams and consumers.
@@ -315,7 +302,7 @@ func (p Config) CPUs() float64 {
 		cachedLoadRate := getRate*spec.gets.cached + g.Rate*spec.puts.cached
 		forLoads := (coldLoadRate*cpuPerColdByte + cachedLoadRate*cpuPerCachedByte) * float64(spec.blocks.blockBytes)
 		forLoads = min(forLoads, float64(g.Count)) // each stream loads one block at a time
-		cpus += emulationCPUs(g) + getRate*cpuPerGet + forLoads
+		cpus += emulationCPUs(p.Workload.Server, g) + getRate*cpuPerGet + forLoads
 	}
 	return cpus
 }

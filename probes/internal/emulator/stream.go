@@ -65,7 +65,7 @@ func newEmulatedStream(e *Emulator, stream *jsload.Stream) *emulatedStream {
 		blockSize:   e.workload.Server.BlockSize(stream.Group),
 		awaitedAcks: map[uint64]int{},
 	}
-	s.steady = e.workload.SteadyState(s.GroupIndex, s.Position, s.messagesPerBlock(), e.horizon)
+	s.steady = e.workload.SteadyState(s.GroupIndex, s.Position, s.messagesPerBlock(), e.config.Duration)
 	s.log.encode = s.encode
 	s.log.apply = s.apply
 	if e.workload.Server.SerialFsyncs(s.Group) > 0 {
@@ -234,22 +234,28 @@ func (s *emulatedStream) publishOp(n int64) streamOp {
 // submit submits one message, or the messages of one atomic batch. A stream with one replica first stages a
 // batch in a temporary store. A replicated stream stages it in memory, which needs no emulation.
 func (s *emulatedStream) submit(ops []streamOp) error {
-	if !s.stagesBatches() {
+	if !s.Group.StagesBatches() {
 		return s.log.submit(ops...)
 	}
 	s.busy.begin()
 	defer s.busy.end()
 	payloads := s.group.payloads.Batch(len(ops))
-	s.group.fsyncs.Add(stagedBatchFsyncs)
-	if s.waitsForFsync() { // the messages of the batch share one fsync of the stream
-		s.group.fsyncs.Add(1)
+	if err := s.addDirectorySyncs(s.group.costs.Publish, s.group.linkedCosts.Publish); err != nil {
+		return err
 	}
-	return s.server.CommitBatch(s.store, payloads, func() error { return s.log.submit(ops...) })
+	syncsBatch := !s.workload.Server.FsyncPerMessage
+	return s.server.CommitBatch(s.store, payloads, syncsBatch, func() error { return s.log.submit(ops...) })
 }
 
-// stagesBatches reports whether the stream receives atomic batches, and stages them on the volume.
-func (s *emulatedStream) stagesBatches() bool {
-	return s.Group.AtomicBatch > 0 && !s.Group.Replicated()
+// addDirectorySyncs makes the directory syncs that an operation has in the workload's release of nats-server,
+// but not in the linked release.
+func (s *emulatedStream) addDirectorySyncs(cost, linked workload.SyncedWrites) error {
+	for range int(cost.Directories - linked.Directories) {
+		if err := s.store.SyncNewFile(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // encode returns the Raft entry of op.
@@ -310,8 +316,8 @@ func (s *emulatedStream) storeMessage(op streamOp, readers int) (uint64, error) 
 	if err := g.random.loadBlock(op.source, &g.random.putBytes); err != nil {
 		return 0, err
 	}
-	if s.syncsEachMessage() && !s.stagesBatches() { // submit counts the fsync of a staged batch
-		g.fsyncs.Add(1)
+	if op.number%g.BatchSize() == 0 {
+		g.countSyncs(g.costs.Publish)
 	}
 	if g.Config.Retention == workload.RetentionInterest && readers == 0 {
 		return 0, s.store.SkipMsg()
@@ -327,13 +333,19 @@ func (s *emulatedStream) applyRemoval(op streamOp) error {
 		remove = s.store.EraseMsg
 	}
 	removed, err := remove(op.removeSeq)
-	if removed && op.erase {
-		s.group.fsyncs.Add(eraseFsyncs)
+	if err != nil || !removed {
+		return err
 	}
-	if removed && s.syncsEachMessage() { // the tombstone is synced like a message
-		s.group.fsyncs.Add(1)
+	g := s.group
+	g.countSyncs(g.costs.Removal)
+	if op.erase {
+		g.countSyncs(g.costs.Erase)
 	}
-	return err
+	if g.costs.NewBlock.Total() == 0 || s.store.State().Msgs > 0 {
+		return nil
+	}
+	g.countSyncs(g.costs.NewBlock) // the store has replaced its empty block
+	return s.addDirectorySyncs(g.costs.NewBlock, g.linkedCosts.NewBlock)
 }
 
 // acknowledge notes that one consumer is done with a message, which may remove the message. Nothing counted

@@ -1,0 +1,111 @@
+package workload
+
+// This file decides what max_msgs_per_subject means for a stream. Where subjects reach that limit, a new message
+// replaces an old one, as in a KV bucket. Many other streams set it as a safety cap that they never reach.
+
+import (
+	"math"
+)
+
+const (
+	// maxBucketHistory is the longest history that NATS clients allow for a KV bucket.
+	maxBucketHistory = 64
+	// minOverwriteShare is the share of the messages below which overwrites are ignored. At this share, their
+	// blocks of 4 MiB add about 400 bytes of reads per message.
+	minOverwriteShare = 1e-4
+)
+
+// History returns the number of values that each key of a KV bucket keeps. It is 0 if g has no limit per
+// subject, or if its subjects stay well below that limit.
+func (g StreamGroup) History() int {
+	if g.overwriteShare() == 0 {
+		return 0
+	}
+	return g.Config.MaxMsgsPerSubject
+}
+
+// Kind returns the kind as which g behaves. Unlike StreamConfig.Kind, it ignores a limit per subject that is out
+// of reach.
+func (g StreamGroup) Kind() string {
+	g.Config.MaxMsgsPerSubject = g.History()
+	return g.Config.Kind()
+}
+
+// EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. If Keys is not
+// set, a KV bucket has as many keys as fill Stored, or DefaultKeys if Stored is not set either.
+func (g StreamGroup) EffectiveKeys() int {
+	if g.History() == 0 {
+		return g.Keys
+	}
+	return g.limitedSubjects()
+}
+
+// SetKeys changes the number of keys for a smaller copy of g. A limit per subject that was out of reach stays
+// out of reach. It is raised rather than removed, because it still selects the block size.
+func (g *StreamGroup) SetKeys(keys int) {
+	if g.Config.MaxMsgsPerSubject > 0 && g.History() == 0 {
+		g.Config.MaxMsgsPerSubject = math.MaxInt
+	}
+	g.Keys = keys
+}
+
+// limitedSubjects returns the number of subjects to which max_msgs_per_subject applies, which must be set.
+func (g StreamGroup) limitedSubjects() int {
+	if g.Keys > 0 {
+		return g.Keys
+	}
+	if g.Stored == 0 {
+		return DefaultKeys
+	}
+	limit := g.Config.MaxMsgsPerSubject
+	values := int64(g.Stored) / g.RecordSize()
+	filled := int(min(values/int64(limit), MaxKeys))
+	if limit > maxBucketHistory { // the size is no evidence that a safety cap is reached
+		return max(filled, DefaultKeys)
+	}
+	return max(filled, 1)
+}
+
+// fullHistoryBytes returns the bytes that g holds if every subject is at max_msgs_per_subject, or 0 without that
+// limit.
+func (g StreamGroup) fullHistoryBytes() float64 {
+	limit := g.Config.MaxMsgsPerSubject
+	if limit <= 0 {
+		return 0
+	}
+	return float64(g.limitedSubjects()) * float64(limit) * float64(g.RecordSize())
+}
+
+// overwriteRate returns the puts per second that replace a value.
+func (g StreamGroup) overwriteRate() float64 { return g.Rate * g.overwriteShare() }
+
+// overwriteShare returns the share of the messages, from 0 to 1, that find their subject at its limit. It is below
+// 1 if another limit, such as a TTL, removes messages first. Each message goes to a random subject.
+func (g StreamGroup) overwriteShare() float64 {
+	if g.Config.Kind() != KindKV {
+		return 0
+	}
+	limit := float64(g.Config.MaxMsgsPerSubject)
+	size, _ := g.FullSize()        // always known, since the subjects limit it
+	if limit <= maxBucketHistory { // a bucket fills its history in time, however little it stores now
+		atLimits, _ := g.LimitSize()
+		size = max(size, atLimits)
+	}
+	fill := min(1, float64(size)/g.fullHistoryBytes())
+
+	// Well below the limit, the messages of a subject have a Poisson distribution. Its tail is doubled so that
+	// the share reaches 1 in a full bucket. No more subjects than fill can be full, which decides a history of 1.
+	share := min(fill, 2*poissonTail(fill*limit, limit))
+	if share < minOverwriteShare {
+		return 0
+	}
+	return share
+}
+
+// poissonTail returns the probability that a Poisson variable with the given mean is at least n, by the
+// approximation of Wilson and Hilferty (1931).
+func poissonTail(mean, n float64) float64 {
+	variance := 1 / (9 * n)
+	deviations := (math.Cbrt(mean/n) - 1 + variance) / math.Sqrt(variance)
+	return math.Erfc(-deviations/math.Sqrt2) / 2
+}

@@ -1,0 +1,84 @@
+package workload
+
+import (
+	"container/list"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"storebench/internal/units"
+)
+
+func TestUnreachedLimitPerSubjectChangesNothing(t *testing.T) {
+	const day = units.Duration(24 * time.Hour)
+	for name, g := range map[string]StreamGroup{
+		"a week":     {Count: 4, Rate: 5000, Config: StreamConfig{MaxMsgsPerSubject: 1_000_000, MaxAge: 7 * day}},
+		"given keys": {Rate: 2000, Keys: 100_000, Config: StreamConfig{MaxMsgsPerSubject: 10_000, MaxAge: day}},
+		"max_bytes":  {Rate: 500, Keys: 20_000, Config: StreamConfig{MaxMsgsPerSubject: 50, MaxBytes: 200e6}},
+		"max_msgs":   {Rate: 500, Config: StreamConfig{MaxMsgsPerSubject: 1000, MaxMsgs: 5e6}},
+		"stored":     {Rate: 500, Stored: 100 << 30, Config: StreamConfig{MaxMsgsPerSubject: 100_000}},
+		"a lagging consumer": {
+			Rate: 500, Config: StreamConfig{MaxMsgsPerSubject: 100_000, MaxAge: day},
+			Consumers: []ConsumerGroup{{Count: 1, Lag: day / 2}},
+		},
+		"a queue": {
+			Rate: 500, Config: StreamConfig{MaxMsgsPerSubject: 100_000, MaxAge: day, Retention: RetentionWorkQueue},
+			Consumers: []ConsumerGroup{{Count: 1, Lag: day / 2}},
+		},
+	} {
+		g.Size = 1024
+		limited := of(Server{Memory: 512 << 20}, g)
+		g.Config.MaxMsgsPerSubject = 0
+		plain := of(limited.Server, g)
+		if diff := cmp.Diff(plain.Demand(), limited.Demand()); diff != "" {
+			t.Errorf("%s (-without the limit +with it):\n%s", name, diff)
+		}
+		if limited.HasRandomReads() || limited.Streams[0].EffectiveKeys() != g.Keys {
+			t.Errorf("%s is treated as a KV bucket", name)
+		}
+	}
+}
+
+// The model does not understate the overwrites of a simulated stream with max_msgs, and is at most a quarter of the
+// messages above them.
+func TestOverwriteShare(t *testing.T) {
+	const keys = 500
+	for _, limit := range []int{1, 5, 100} {
+		for _, fill := range []float64{0.3, 0.6, 0.9, 1} {
+			config := StreamConfig{MaxMsgsPerSubject: limit, MaxMsgs: int(fill * keys * float64(limit))}
+			got := StreamGroup{Count: 1, Rate: 1, Size: 100, Keys: keys, Config: config}.overwriteRate()
+			if want := simulateOverwrites(keys, config); got < want-0.02 || got > want+0.25 {
+				t.Errorf("limit %d, %v full: %.3f of the messages overwrite, want %.3f", limit, fill, got, want)
+			}
+		}
+	}
+}
+
+// simulateOverwrites returns the share of the messages to random keys that find their key at its limit.
+func simulateOverwrites(keys int, config StreamConfig) float64 {
+	const warmup, measured = 200_000, 100_000
+	random := rand.New(rand.NewPCG(1, 2))
+	stream := list.New()
+	histories := make([][]*list.Element, keys)
+	removeOldestOf := func(key int) {
+		stream.Remove(histories[key][0])
+		histories[key] = histories[key][1:]
+	}
+	overwrites := 0
+	for n := range warmup + measured {
+		if n == warmup {
+			overwrites = 0
+		}
+		key := random.IntN(keys)
+		histories[key] = append(histories[key], stream.PushBack(key))
+		if len(histories[key]) > config.MaxMsgsPerSubject {
+			removeOldestOf(key)
+			overwrites++
+		} else if stream.Len() > config.MaxMsgs {
+			removeOldestOf(stream.Front().Value.(int))
+		}
+	}
+	return float64(overwrites) / measured
+}

@@ -1,0 +1,258 @@
+package workload
+
+// This file computes the steady writes of a workload: how often each operation occurs, times what it costs.
+
+import (
+	"cmp"
+)
+
+// writeLoad is the steady write I/O of a workload, by kind. All fields are per second.
+type writeLoad struct {
+	maxBatchRate, maxCommitRate float64 // of the volume; see the constants
+
+	dataBytes   float64 // bytes of messages and Raft entries that reach the disk
+	smallWrites float64 // writes of one file system block that are not synced
+	synced      SyncedWrites
+	newFiles    float64 // files that are synced as they are created
+}
+
+// journalCommits returns the commits per second of the file system's journal.
+func (l writeLoad) journalCommits() float64 { return min(l.synced.Total(), l.maxCommitRate) }
+
+// iops returns the device writes per second.
+func (l writeLoad) iops() float64 {
+	small := l.smallWrites + l.synced.Files
+	journal := l.journalCommits() * CommitWrites
+	data := l.dataBytes / RequestSize
+	return small + journal + data
+}
+
+// throughput returns the bytes per second that are written to the device.
+func (l writeLoad) throughput() float64 {
+	small := (l.smallWrites + l.synced.Files) * SmallWriteBytes
+	journal := l.journalCommits() * CommitBytes
+	newFiles := l.newFiles * newFileBytes
+	return l.dataBytes + small + journal + newFiles
+}
+
+// add adds the writes of a stream group on server s.
+func (l *writeLoad) add(s Server, g StreamGroup) {
+	streams := float64(g.Count)
+	l.dataBytes += s.BlockThroughput(g)
+	l.synced.add(1, s.storeSyncs(g))
+	l.newFiles += s.OverwritingEraseRate(g)
+	if s.SyncsEachMessage(g) {
+		l.newFiles += g.emptiedBlockRate()
+	}
+	if s.syncsStaging(g) {
+		l.dataBytes += g.ByteRate()
+		l.newFiles += g.PublishRate() * s.stagingCost().Files
+	}
+	l.addMaintenance(s, streams, g.PublishRate()/streams)
+
+	if g.Replicated() {
+		log := raftLog{
+			appends:  (g.PublishRate() + g.removalRate()) / streams,
+			bytes:    g.Rate * float64(g.Size+entryOverhead) / streams,
+			maxBytes: snapshotBytes,
+		}
+		l.addRaftLogs(s, g, streams, log)
+	}
+	for _, c := range g.Consumers {
+		l.addConsumers(s, g, c)
+	}
+}
+
+// addConsumers adds the states and the Raft logs of a consumer group of g.
+func (l *writeLoad) addConsumers(s Server, g StreamGroup, c ConsumerGroup) {
+	if s.WaitsForFsync(g) {
+		l.synced.add(g.stateWriteRate(c), s.Costs(g).StateWrite)
+	} else {
+		l.smallWrites += g.stateWriteRate(c)
+	}
+	if g.Replicates(c.Config) {
+		updates, bursts := g.updateRates(c)
+		log := raftLog{appends: bursts, bytes: updates * consumerEntryBytes}
+		log.maxBytes = max(consumerSnapshotBytes, log.bytes*minConsumerSnapshotInterval.Seconds())
+		l.addRaftLogs(s, g, float64(c.Count), log)
+	}
+}
+
+// raftLog is the load on the Raft log of one stream or consumer.
+type raftLog struct {
+	appends, bytes float64 // per second
+	maxBytes       float64 // at which a snapshot deletes the log
+}
+
+// addRaftLogs adds a number of equal Raft logs that belong to g.
+func (l *writeLoad) addRaftLogs(s Server, g StreamGroup, count float64, log raftLog) {
+	costs := s.Costs(g)
+	written := log.bytes
+	if !s.WaitsForFsync(g) {
+		written = min(written, s.maxWriteback(log.maxBytes))
+	}
+	l.dataBytes += count * written
+	l.synced.add(count*min(log.appends, l.maxBatchRate), costs.LogAppend)
+	periodicSnapshots := min(log.appends, 1/snapshotInterval.Seconds())
+	l.synced.add(count*max(periodicSnapshots, log.bytes/log.maxBytes), costs.Snapshot)
+	l.addMaintenance(s, count, log.appends)
+}
+
+// addMaintenance adds the periodic sync and the writeback of a number of stores, each of which gets appendRate
+// appends per second. Both skip a store that has not changed.
+func (l *writeLoad) addMaintenance(s Server, stores, appendRate float64) {
+	l.synced.add(stores*min(appendRate, 1/s.SyncInterval.Period().Seconds()), fileSync)
+	l.smallWrites += stores * min(appendRate, 1/WritebackAge.Seconds())
+}
+
+// maxWriteback returns the most bytes per second that reach the disk from unsynced files that never hold more
+// than size bytes. Data that is deleted before its writeback never reaches the disk, so a higher rate can write less.
+// A volume must also serve the quieter hours, so the model uses the most that any rate writes.
+func (s Server) maxWriteback(size float64) float64 {
+	return size / min(WritebackAge, s.SyncInterval.Period()).Seconds()
+}
+
+// BlockThroughput returns the bytes per second that the streams of g write to their blocks on the disk.
+func (s Server) BlockThroughput(g StreamGroup) float64 {
+	return s.appendThroughput(g) + s.RewriteThroughput(g)
+}
+
+// appendThroughput returns the bytes per second of new messages that the streams of g write to the disk.
+func (s Server) appendThroughput(g StreamGroup) float64 {
+	size, known := g.FullSize()
+	newestBlocks := float64(g.Count) * float64(s.BlockSize(g))
+	written := g.ByteRate()
+	switch {
+	case s.SyncsEachMessage(g):
+	case known && size == 0:
+		written = 0
+	case s.WaitsForFsync(g): // each snapshot syncs the stream
+	case g.Config.Compression == CompressionS2: // a full block is replaced by its compressed copy
+		written = s.maxWriteback(newestBlocks)
+	case known && g.History() == 0: // in a KV bucket, one old key keeps a whole block alive
+		written = s.maxWriteback(max(float64(size), newestBlocks))
+	}
+	if g.Config.Retention == RetentionWorkQueue && g.ConsumerCount() > 0 { // it keeps what no consumer receives
+		written += (g.Rate - g.removalRate()) * float64(g.RecordSize())
+	}
+	return min(written, g.ByteRate())
+}
+
+// compactedShare is the bytes that compaction writes per byte that a KV bucket replaces. A block is rewritten as soon
+// as half of it is deleted, and the periodic sync repeats that for the rest, so the share is from 1/2 to 1.
+const compactedShare = 0.75
+
+// RewriteThroughput returns the bytes per second of the blocks that the streams of g write again, to erase a
+// message, to drop replaced values or to compress them.
+func (s Server) RewriteThroughput(g StreamGroup) float64 {
+	record := float64(g.RecordSize())
+	block := float64(s.BlockSize(g))
+	if g.emptiedBlockRate() > 0 {
+		return s.OverwritingEraseRate(g) * record
+	}
+	rewritten := s.OverwritingEraseRate(g) * max(record, block/2)
+
+	size, _ := g.FullSize()                                   // known for a KV bucket
+	liveShare := min(1, float64(size)/float64(g.Count)/block) // a small bucket has less to copy
+	if record <= block/2 {                                    // otherwise, a block is deleted with its only message
+		rewritten += g.overwriteRate() * record * compactedShare * liveShare
+	}
+	if g.Config.Compression == CompressionS2 {
+		rewritten += g.ByteRate()
+	}
+	return rewritten
+}
+
+// OverwritingEraseRate returns the erases per second of g that overwrite their message, and so rewrite its block.
+// An encrypted store only removes the message (fileStore.removeMsg in filestore.go).
+func (s Server) OverwritingEraseRate(g StreamGroup) float64 {
+	if s.Encrypted() {
+		return 0
+	}
+	return g.EraseRate
+}
+
+// erasesFromFilledBlocks reports whether g erases messages that share their block with others. An erase follows
+// its publish, so it rewrites the newest block, which is half full on average.
+func (s Server) erasesFromFilledBlocks(g StreamGroup) bool {
+	return s.OverwritingEraseRate(g) > 0 && g.emptiedBlockRate() == 0
+}
+
+// removalRate returns the messages per second that acks or erases remove.
+func (g StreamGroup) removalRate() float64 {
+	if !g.Config.RemovesOnAck() {
+		return g.EraseRate
+	}
+	return max(g.EraseRate, min(g.Rate, g.DeliveryRate()))
+}
+
+// emptiedBlockRate returns how often per second a removal empties the newest block of a stream of g. That follows
+// each publish if erases or acks remove every message at once.
+func (g StreamGroup) emptiedBlockRate() float64 {
+	g.Stored = 0 // old messages are in other blocks
+	if size, known := g.FullSize(); !known || size > 0 {
+		return 0
+	}
+	return g.removalRate() / float64(g.BatchSize())
+}
+
+// DeliveryRate returns the messages per second that all consumers of g receive.
+func (g StreamGroup) DeliveryRate() float64 {
+	rate := 0.0
+	for _, c := range g.Consumers {
+		rate += float64(c.Count) * g.deliveryRate(c)
+	}
+	return rate
+}
+
+// ReadersPerMessage returns the mean number of consumers that receive a message of g, if all read new messages.
+func (g StreamGroup) ReadersPerMessage() float64 {
+	readers := 0.0
+	for _, c := range g.Consumers {
+		readers += float64(c.Count) / float64(g.Count) * g.receivedShare(c)
+	}
+	return readers
+}
+
+// receivedShare returns the share of the messages of its stream that one consumer of c receives.
+func (g StreamGroup) receivedShare(c ConsumerGroup) float64 {
+	consumersPerStream := max(1, float64(c.Count)/float64(g.Count))
+	return min(1, c.EffectiveFanout()/consumersPerStream)
+}
+
+// deliveryRate returns the messages per second that one consumer of c receives.
+func (g StreamGroup) deliveryRate(c ConsumerGroup) float64 {
+	return g.receivedShare(c) * cmp.Or(g.OldMessageRate(c), g.Rate/float64(g.Count))
+}
+
+// updateRates returns the updates per second to the stored state of one consumer of c, and the bursts per second
+// in which they arrive. The updates of a burst share their writes.
+func (g StreamGroup) updateRates(c ConsumerGroup) (updates, bursts float64) {
+	const deliveryAndAck = 2
+	if c.Config.MemStorage {
+		return 0, 0
+	}
+	updates = g.deliveryRate(c)
+	if c.Config.AckPolicy != AckNone {
+		updates *= deliveryAndAck
+	}
+	if g.OldMessageRate(c) > 0 {
+		return updates, updates
+	}
+	return updates, min(updates, deliveryAndAck*g.PublishRate()/float64(g.Count))
+}
+
+// StateWriteRate returns the writes per second to the state files of all consumers of g.
+func (g StreamGroup) StateWriteRate() float64 {
+	rate := 0.0
+	for _, c := range g.Consumers {
+		rate += g.stateWriteRate(c)
+	}
+	return rate
+}
+
+// stateWriteRate is StateWriteRate for one consumer group.
+func (g StreamGroup) stateWriteRate(c ConsumerGroup) float64 {
+	_, bursts := g.updateRates(c)
+	return float64(c.Count) * min(bursts, MaxStateWriteRate)
+}
