@@ -16,4 +16,5 @@ jobs:
         with:
           go-version: stable # the release may need a newer Go than go.mod names
           check-latest: true
+      - run: sudo apt-get update -q && sudo apt-get install -q -y strace
       - run: bash .ci/newest

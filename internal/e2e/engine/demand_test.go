@@ -3,56 +3,51 @@
 package engine_test
 
 import (
-	"math"
-	"strings"
 	"testing"
+	"time"
 
 	"storebench/internal/faultfs"
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/volumetest"
+	"storebench/internal/testutil/workloadtest"
 )
 
-// The formula behind plan --requirements agrees with the demand that check measures. The loads are
-// light, so that the counts do not depend on the speed of the machine, and so that their Raft logs reach the
-// disk: above that rate, the formula is an upper bound.
+// The formula behind plan --requirements agrees with the demand that check measures, for every field of a workload.
 func TestDemandFormula(t *testing.T) {
-	const (
-		tolerance = 0.25
-		// A short round counts the first write of each file, and a journal commit or two.
-		slackIOPS, slackBytes = 10, 100e3
-	)
-	for _, tt := range []struct {
-		name, flags string
-		groups      []string
-	}{
-		{"stream", "--rate 300 --streams 2 --consumers 20", nil},
-		{"workqueue", "--kind workqueue --rate 300 --streams 2 --consumers 10", nil},
-		{"interest", "--kind interest --rate 300 --streams 2 --consumers 10 --fanout 2", nil},
-		{"kv", "--kind kv --rate 600 --streams 4 --keys 10000 --consumers 100 --fanout 25", nil},
-		{"sync always", "--sync always --rate 40 --streams 1 --consumers 1", nil},
-		{
-			"sync always, R1 workqueue",
-			"--sync always --kind workqueue --replicas 1 --rate 40 --streams 1 --consumers 1", nil,
-		},
-		{"several groups", "", []string{
-			"{name: events, rate: 500, size: 2KiB, replicas: 1, consumers: [{count: 5}]}",
-			"{name: jobs, count: 2, rate: 200, size: 1KiB, config: {retention: workqueue}, consumers: [{count: 4}]}",
-			"{name: sessions, rate: 200, size: 256, keys: 1000, config: {max_msgs_per_subject: 1}}",
-		}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Dir: t.TempDir()})
-			profile := writeProfile(t, "steps: [workload], duration: 10s", tt.groups...)
-			run := runCheck(t, volume.Path(), append(strings.Fields(tt.flags), "--profile", profile)...).result()
-			measured, formula := run.Verdict.Demand, run.Workload.Demand()
+	cases, err := workloadtest.DemandCases()
+	must(t, err)
+	// Each case has its own device, and counts its I/O. Few run at once, so that all keep their rates.
+	running := make(chan struct{}, 4)
+	for _, c := range cases {
+		t.Run(c.Name, func(t *testing.T) {
+			t.Parallel()
+			running <- struct{}{}
+			t.Cleanup(func() { <-running })
+			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30})
+			profile, err := c.WriteProfile(t.TempDir(), 10*time.Second)
+			must(t, err)
+			run := runCheck(t, volume.Path(), "--profile", profile, "--fail-fast=false").result()
+			measured := run.Verdict.Demand
 			if measured == nil {
 				t.Fatal("the run measured no demand")
 			}
-			expected, moved := formula.WriteThroughput+formula.ReadThroughput, measured.WriteThroughput+measured.ReadThroughput
-			t.Logf("formula %.1f IOPS, %.2f MB/s; measured %.1f IOPS, %.2f MB/s (%s)",
-				formula.WriteIOPS, expected/1e6, measured.WriteIOPS, moved/1e6, measured.Source)
-			near := func(got, want, slack float64) bool { return math.Abs(got-want) <= max(tolerance*want, slack) }
-			if !near(formula.WriteIOPS, measured.WriteIOPS, slackIOPS) || !near(expected, moved, slackBytes) {
-				t.Errorf("the formula is off by more than %.0f%%", 100*tolerance)
+			modeled := run.Workload.Demand()
+			formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
+			// On a busy machine, the device gets fewer writes than the stores ask for. Any value between them agrees.
+			requested := run.Rounds.Readings(metrics.DemandProcessIOPS)
+			writeIOPS := max(measured.WriteIOPS, min(modeled.WriteIOPS, requested.Median()))
+			emulator := workloadtest.NewIO(writeIOPS, measured.WriteThroughput, measured.ReadThroughput)
+			factor := formula.Factor(emulator)
+			t.Logf("%s: formula %v; emulator %v (%s); factor %.2f", c.Name, formula, emulator, measured.Source, factor)
+			if factor > workloadtest.MaxDemandFactor {
+				t.Errorf("the formula and the emulator differ by more than a factor of %v", workloadtest.MaxDemandFactor)
+			}
+			// The demand takes rewritten blocks from the model if it has to, but erases must also reach the device.
+			if g := run.Workload.Streams[0]; g.EraseRate > 0 {
+				written := float64(requested[0].System.Device.WrittenBytes) / requested[0].Elapsed
+				if want := run.Workload.Server.RewriteThroughput(g); written*workloadtest.MaxDemandFactor < want {
+					t.Errorf("the device wrote %.3g B/s, want %.3g for the erases", written, want)
+				}
 			}
 		})
 	}

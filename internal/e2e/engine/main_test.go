@@ -50,6 +50,7 @@ func serveNATS(args []string) error {
 	if err != nil {
 		return err
 	}
+	s.ConfigureLogger()
 	s.Start()
 	s.WaitForShutdown()
 	return nil

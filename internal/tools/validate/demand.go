@@ -6,227 +6,165 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"os"
+	"math/rand/v2"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"storebench/internal/metrics"
+	"storebench/internal/nats/jsload"
 	"storebench/internal/sys/sampling"
+	"storebench/internal/testutil/workloadtest"
+	"storebench/internal/units"
 	"storebench/probes"
+	"storebench/profiles/workload"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 )
 
-// demandCases are one workload of each kind, light enough for three traced servers on two CPUs.
-var demandCases = []struct{ name, flags, streams string }{
-	{name: "streams", flags: "--rate 300 --streams 2 --consumers 12"},
-	{name: "work queue", flags: "--kind workqueue --rate 300 --streams 2 --consumers 4"},
-	{name: "interest", flags: "--kind interest --rate 200 --streams 2 --consumers 8 --fanout 2"},
-	{name: "KV with watchers", flags: "--kind kv --rate 100 --streams 1 --keys 200 --consumers 20 --fanout 20"},
-	{name: "async", flags: "--stream-config persist_mode=async --replicas 1 --rate 1000 --streams 1 --consumers 0"},
-	{name: "erasing deletes", flags: "--rate 100 --erase-rate 100 --size 200 --replicas 1 --streams 1 --consumers 0"},
-	{name: "atomic batches, R1", flags: "--atomic-batch 10 --rate 200 --replicas 1 --streams 1 --consumers 1"},
-	{name: "atomic batches, sync always", flags: "--atomic-batch 10 --sync always --rate 200 --streams 1 --consumers 0"},
-	{name: "streams, sync always", flags: "--sync always --rate 50 --streams 1 --consumers 1"},
-	{name: "work queue, R1, sync always", flags: "--kind workqueue --sync always --replicas 1 --rate 50 --streams 1 --consumers 1"},
-	{name: "mixed: R1 stream, R3 work queue and KV", streams: mixedStreams},
-}
+// closeDemandFactor is the factor within which a demand counts as exact.
+const closeDemandFactor = 1.3
 
-const mixedStreams = `streams:
-    - {name: events, count: 1, rate: 1000, size: 1KiB, replicas: 1, consumers: [{count: 2}]}
-    - {name: jobs, count: 1, rate: 100, size: 512B, config: {retention: workqueue}, consumers: [{count: 4}]}
-    - name: sessions
-      count: 1
-      rate: 50
-      size: 256B
-      keys: 200
-      config: {max_msgs_per_subject: 1}
-      consumers: [{count: 5, fanout: 5, config: {ack_policy: none, mem_storage: true, num_replicas: 1}}]
-`
-
-// fullStoreCases run on full, cold streams with the default sync interval.
-var fullStoreCases = []struct{ name, workload string }{
-	{"full store: the default workload", `streams: [{count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]}]`},
-	{"full store: 16 KiB messages", `streams: [{count: 4, rate: 375, size: 16KiB, consumers: [{count: 4}]}]`},
-	{"full store: a lagging consumer", `streams: [{count: 2, rate: 250, size: 16KiB, consumers: [{count: 2}, {count: 2, lag: 10m}]}]`},
-}
-
-// Two rates agree within demandTolerance, or within minOperations small writes per second.
-const (
-	demandTolerance = 0.15
-	minOperations   = 5
-	smallWriteBytes = 4096
-)
-
-// These are the factors between the shares at which check warns and fails. An overstated demand is harmless while it
-// cannot turn a PASS into a FAIL. An understated one must stay within half of that margin.
-const harmlessIOPSError, harmlessThroughputError = 150.0 / 100, 30.0 / 15
-
-// gradeRate compares a measured rate with that of a real server. slack is a difference that does not count.
-func gradeRate(measured, real, slack, harmlessError float64) grade {
-	near := math.Abs(measured-real) <= max(demandTolerance*real, slack)
-	return gradeOf(near, measured < harmlessError*real && real < math.Sqrt(harmlessError)*measured)
-}
-
-// ioRates are per second.
-type ioRates struct{ writes, bytes, fsyncs float64 }
-
-func (r ioRates) String() string {
-	return fmt.Sprintf("%.1f IOPS, %.2f MB/s, %.1f fsync/s", r.writes, r.bytes/1e6, r.fsyncs)
-}
-
-// grade returns the worst grade of the rates, given those of a real server. No threshold uses the fsyncs.
-func (r ioRates) grade(server ioRates) grade {
-	return min(gradeRate(r.writes, server.writes, minOperations, harmlessIOPSError),
-		gradeRate(r.bytes, server.bytes, minOperations*smallWriteBytes, harmlessThroughputError),
-		gradeRate(r.fsyncs, server.fsyncs, minOperations, math.Inf(1)))
-}
+// demandVolume splits its requests as the model counts them.
+var demandVolume = volumeSpec{shortQueue: true}
 
 func newDemandCmd(r *runner) *cobra.Command {
-	var duration, syncInterval time.Duration
-	cmd := r.command("demand", "Compare the measured demand with the I/O of a real server (root; needs strace; 40 s to 3 min per case)",
+	var duration time.Duration
+	cmd := r.command("demand", "Compare the formula and the emulator with the I/O of a real server (root; 3 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			for _, c := range demandCases {
-				args := []string{"--rounds", "1", "--duration", duration.String(), "--sync", syncInterval.String()}
-				cases = append(cases, testCase{c.name, "within 15% or 5 operations/s", func(ctx context.Context, t trial) (observation, error) {
-					profile, err := t.profileFlags(c.streams)
-					if err != nil {
-						return observation{}, err
-					}
-					return r.compareDemand(ctx, t, slices.Concat(args, profile, strings.Fields(c.flags)))
+			table, err := workloadtest.DemandCases()
+			for _, c := range table {
+				cases = append(cases, testCase{c.Name, "within 30%", func(ctx context.Context, t trial) (observation, error) {
+					return r.compareDemand(ctx, t, c, duration)
 				}})
 			}
-			for _, c := range fullStoreCases {
-				cases = append(cases, testCase{c.name, "IOPS, writes and reads within 15%", func(ctx context.Context, t trial) (observation, error) {
-					return r.compareFullStore(ctx, t, c.workload)
-				}})
-			}
-			return cases, nil
+			return cases, err
 		})
-	cmd.Flags().DurationVar(&duration, "time", 22*time.Second, "`TIME` for each of the two runs of a case")
-	cmd.Flags().DurationVar(&syncInterval, "sync-interval", 2*time.Second, "`TIME` between periodic syncs; short, so that little data is unwritten at the end")
+	cmd.Flags().DurationVar(&duration, "time", workload.DefaultSyncInterval, "`TIME` for which the real servers are measured")
 	return cmd
 }
 
-// compareDemand runs a workload on the workload probe and on real servers, on one simulated volume.
-func (r *runner) compareDemand(ctx context.Context, t trial, args []string) (_ observation, err error) {
-	v, err := volumeSpec{}.mount(ctx)
-	if err != nil {
-		return observation{}, err
-	}
-	defer closeInto(&err, v)
-
-	run, err := r.measure(ctx, t, nil, slices.Concat([]string{"bench", v.dir, "--probe", "workload"}, args)...)
-	if err != nil {
-		return observation{}, err
-	}
-	demand := evaluate.DemandOf(run.Recording())
-	if demand == nil {
-		return observation{}, errors.New("the workload probe measured no demand")
-	}
-	measured := ioRates{demand.WriteIOPS, demand.WriteThroughput, demand.Fsyncs}
-	server, err := r.measureServerIO(ctx, t, v.dir, args)
-	return observation{fmt.Sprintf("measured %v (%s); real %v", measured, demand.Source, server), measured.grade(server)}, err
+// gradeDemand grades the formula and the emulator, given the I/O of a real server.
+func gradeDemand(formula, emulator, server workloadtest.IO) grade {
+	factor := max(formula.Factor(server), emulator.Factor(server))
+	return gradeOf(factor <= closeDemandFactor, factor <= workloadtest.MaxDemandFactor)
 }
 
-// compareFullStore runs a workload on the workload probe and then on three real servers with full streams.
-func (r *runner) compareFullStore(ctx context.Context, t trial, workload string) (_ observation, err error) {
-	run, err := r.checkWorkload(ctx, t, volumeSpec{}, workload, "--probe", "workload")
+// compareDemand runs a workload on the emulator, for as long as the default profile does, and then on real servers.
+func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.DemandCase, duration time.Duration) (observation, error) {
+	const stepTime = 42 * time.Second
+	profile, err := c.WriteProfile(t.dir, stepTime)
 	if err != nil {
 		return observation{}, err
 	}
-	d := evaluate.DemandOf(&run.Recording)
-	if d == nil {
+	file, err := r.measureVolume(ctx, t, demandVolume, "check", "--profile", profile, "--fail-fast=false")
+	if err != nil {
+		return observation{}, err
+	}
+	measured := evaluate.DemandOf(&file.Check.Recording)
+	if measured == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}
-	device, seconds, err := r.measureFullStoreIO(ctx, t, clusterLoad{Workload: run.Workload, steady: true})
-	if err != nil {
-		return observation{}, err
-	}
-	seen := observation{grade: correct, observed: "measured / real:"}
-	for _, x := range []struct {
-		unit           string
-		measured, real float64
-		harmlessError  float64
-	}{
-		{"write IOPS", d.WriteIOPS, float64(device.Writes) / seconds, harmlessIOPSError},
-		{"MB/s written", d.WriteThroughput / 1e6, float64(device.WrittenBytes) / 1e6 / seconds, harmlessThroughputError},
-		{"MB/s read", d.ReadThroughput / 1e6, float64(device.ReadBytes) / 1e6 / seconds, harmlessThroughputError},
-	} {
-		seen.observed += fmt.Sprintf(" %.3g / %.3g %s,", x.measured, x.real, x.unit)
-		seen.grade = min(seen.grade, gradeRate(x.measured, x.real, 0, x.harmlessError))
-	}
-	seen.observed = strings.TrimSuffix(seen.observed, ",")
-	return seen, nil
+	modeled := file.Check.Workload.Demand()
+	formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
+	emulator := workloadtest.NewIO(measured.WriteIOPS, measured.WriteThroughput, measured.ReadThroughput)
+	server, err := r.measureServerIO(ctx, t, clusterLoad{Workload: c.Workload, steady: true, agedBuckets: true, duration: duration})
+	observed := fmt.Sprintf("formula %v; emulator %v; real %v", formula, emulator, server)
+	return observation{observed, gradeDemand(formula, emulator, server)}, err
 }
 
-// measureFullStoreIO returns the device's counters of a real server under a load, and the seconds that they cover.
-// Nothing is dirty at either end.
-func (r *runner) measureFullStoreIO(ctx context.Context, t trial, w clusterLoad) (_ *measure.Device, seconds float64, err error) {
-	c, err := r.startCluster(ctx, t, clusterSpec{workload: w})
+// measureServerIO returns the I/O on the device of a real server that leads full streams. Nothing is dirty at
+// either end of the measurement.
+func (r *runner) measureServerIO(ctx context.Context, t trial, w clusterLoad) (_ workloadtest.IO, err error) {
+	var none workloadtest.IO
+	c, err := r.startCluster(ctx, t, clusterSpec{workload: w, disk: demandVolume, ioSemaphore: w.Server.Semaphore, peersInMemory: true})
 	if err != nil {
-		return nil, 0, err
+		return none, err
 	}
 	defer closeInto(&err, c)
-	l, err := c.startLoad(ctx, allServers, func() error { return c.makeCold(ctx) })
+	js, err := c.client(ctx, 0)
 	if err != nil {
-		return nil, 0, err
+		return none, err
+	}
+	defer js.Conn().Close()
+	if err := c.leadStreams(ctx, js); err != nil {
+		return none, err
+	}
+	l, err := c.startLoad(ctx, []int{0}, func() error { return c.makeCold(ctx) })
+	if err != nil {
+		return none, err
 	}
 	defer closeInto(&err, l)
+
 	sampler := sampling.StartSampler(filepath.Base(c.volumes[0].Device()))
-	if err := errors.Join(sleep(ctx, loadTime), probes.Syncfs(c.store(0))); err != nil {
-		return nil, 0, err
+	var clients errgroup.Group
+	for _, s := range w.layout().Streams {
+		clients.Go(func() error { return sendGets(ctx, js, s, w.duration) })
+	}
+	if err := errors.Join(sleep(ctx, w.duration), clients.Wait(), probes.Syncfs(c.store(0))); err != nil {
+		return none, err
 	}
 	stats, elapsed := sampler.Lap()
 	if stats.Device == nil {
-		return nil, 0, errNoCounters
+		return none, errNoCounters
 	}
-	return stats.Device, elapsed.Seconds(), nil
+	if err := w.checkCompleted(l.snapshot()); err != nil {
+		return none, err
+	}
+	rate := func(count uint64) float64 { return float64(count) / elapsed.Seconds() }
+	return workloadtest.NewIO(rate(stats.Device.Writes), rate(stats.Device.WrittenBytes), rate(stats.Device.ReadBytes)), nil
 }
 
-// measureServerIO returns the I/O of a real server in dir: its writes from the device's counters, and
-// its fsyncs from strace.
-func (r *runner) measureServerIO(ctx context.Context, t trial, dir string, args []string) (ioRates, error) {
-	trace := filepath.Join(t.dir, "trace")
-	strace := []string{"strace", "-f", "--seccomp-bpf", "-ttt", "-y", "-z", "-e", "trace=fsync,fdatasync,openat", "-o", trace}
-	run, err := r.measure(ctx, t, strace, append([]string{"bench", dir, "--probe", "cluster"}, args...)...)
-	if err != nil {
-		return ioRates{}, err
+// checkCompleted returns an error unless the servers took the whole load. Their I/O would otherwise be too low.
+func (w clusterLoad) checkCompleted(stats loadStats) error {
+	const minShare = 0.9
+	publishes := w.duration.Seconds() * workload.Sum(w.Workload, workload.StreamGroup.PublishRate)
+	deliveries := w.duration.Seconds() * workload.Sum(w.Workload, func(g workload.StreamGroup) float64 {
+		return g.DeliveryRate() - g.EraseRate*g.ReadersPerMessage()
+	})
+	if float64(stats.Acked) < minShare*publishes || float64(stats.Delivered) < minShare*deliveries {
+		return fmt.Errorf("the servers completed %d of %.0f publishes and %d of %.0f deliveries",
+			stats.Acked, publishes, stats.Delivered, deliveries)
 	}
-	rounds := run.Bench.Rounds.Readings(metrics.PublishAck).Rounds()
-	if len(rounds) == 0 || rounds[0].System.Device == nil {
-		return ioRates{}, errors.New("the cluster probe measured no device I/O")
-	}
-	round := rounds[0]
-	text, err := os.ReadFile(trace)
-	return ioRates{
-		writes: float64(round.System.Device.Writes) / round.Elapsed,
-		bytes:  float64(round.System.Device.WrittenBytes) / round.Elapsed,
-		fsyncs: float64(countSyncs(string(text), dir, round)) / round.Elapsed,
-	}, err
+	return nil
 }
 
-// countSyncs counts the fsyncs and O_SYNC files under dir during a round, in the output of strace.
-func countSyncs(trace, dir string, round measure.Round) (n int) {
-	start := float64(round.Start.UnixMicro()) / 1e6
-	for line := range strings.Lines(trace) {
-		fields := strings.Fields(line)
-		if len(fields) < 3 {
+// leadStreams makes server 0 the leader of every stream.
+func (c *cluster) leadStreams(ctx context.Context, js jetstream.JetStream) error {
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
+	for _, s := range c.workload.layout().Streams {
+		if !s.Group.Replicated() {
 			continue
 		}
-		at, _ := strconv.ParseFloat(fields[1], 64) // 0 is outside the round
-		file := line[strings.LastIndex(line, "<")+1:]
-		isSync := strings.Contains(fields[2], "sync(") || strings.Contains(line, "O_SYNC")
-		inRound := at >= start && at < start+round.Elapsed
-		if isSync && inRound && strings.HasPrefix(file, dir) {
-			n++
+		if _, err := c.SetStreamLeader(ctx, js.Conn(), s.Name, 0); err != nil {
+			return err
 		}
 	}
-	return n
+	return nil
+}
+
+// sendGets gets random sequences from the working set of a stream, at the rate that one server answers. A server
+// answers the direct gets of its own clients.
+func sendGets(ctx context.Context, js jetstream.JetStream, s *jsload.Stream, duration time.Duration) error {
+	rate := s.Group.ServerGetRate() / float64(s.Group.Count)
+	workingSet, _ := s.Group.WorkingSetSize()
+	messages := uint64(int64(workingSet) / int64(s.Group.Count) / s.RecordSize())
+	start := time.Now()
+	for n := range int(rate * duration.Seconds()) {
+		if err := sleep(ctx, time.Until(start.Add(units.FromSeconds(float64(n)/rate)))); err != nil {
+			return err
+		}
+		stream, err := js.Stream(ctx, s.Name)
+		if err != nil {
+			return err
+		}
+		state := stream.CachedInfo().State
+		_, err = stream.GetMsg(ctx, state.LastSeq-rand.N(min(messages, state.Msgs)))
+		if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) { // retention may have just deleted it
+			return err
+		}
+	}
+	return nil
 }

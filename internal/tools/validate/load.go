@@ -30,6 +30,10 @@ type clusterLoad struct {
 	steady bool
 	// inPhase writes all files back at the same times, as after a load has started on all streams at once.
 	inPhase bool
+	// agedBuckets replaces random values of each KV bucket beforehand, so that its blocks are being compacted.
+	agedBuckets bool
+	// duration is the time for which a steady load is planned; 0 is loadTime and a failover.
+	duration time.Duration
 }
 
 // evenLoad returns a load of 1 KiB messages on empty, replicated streams.
@@ -196,6 +200,10 @@ func (l *runningLoad) Close() error {
 	return nil
 }
 
+// eraseDelay lets a replicated stream write a message to its file before the message is erased. That takes up to
+// maxFlushWait in nats-server's filestore.go.
+const eraseDelay = 8 * time.Millisecond
+
 // publish runs the open loop of a group, with enough workers that no message waits for one, until ctx ends.
 func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publisher *jsload.Publisher, group int) {
 	g := layout.Workload.Streams[group]
@@ -213,6 +221,7 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 		ack, err := publisher.Publish(group, n)
 		latency := time.Since(due)
 		if err == nil && g.EraseRate > 0 {
+			time.Sleep(eraseDelay)
 			publisher.Erase(group, n, ack)
 		}
 		l.mu.Lock()

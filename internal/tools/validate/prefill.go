@@ -3,10 +3,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -25,23 +27,46 @@ import (
 	"storebench/results"
 )
 
+// maxAgingBytes limits the puts that age one KV bucket.
+const maxAgingBytes = 32 << 20
+
 // content returns what a stream holds before the load starts.
 func (w clusterLoad) content(s *jsload.Stream) workload.SteadyState {
-	const blockSize = 8_000_000 // of a stream with a large limit
 	if !w.steady {
 		return workload.SteadyState{}
 	}
-	return w.SteadyState(s.GroupIndex, s.Position, max(1, blockSize/s.RecordSize()), loadTime+results.WarnPromise.ConsumerFailover)
+	g := s.Group
+	if g.DeletesOldest() && !g.StaysInPageCache() {
+		g.Config.MaxMsgs = math.MaxInt32 // createStreams sets this limit, which changes the block size
+	}
+	perBlock := max(1, w.Server.BlockSize(g)/s.RecordSize())
+	duration := cmp.Or(w.duration, loadTime+results.WarnPromise.ConsumerFailover)
+	content := w.SteadyState(s.GroupIndex, s.Position, perBlock, duration)
+
+	// Unlike the emulator, real gets need the whole stream, and a real replay cannot go back.
+	var more int64
+	if size, _ := g.FullSize(); g.GetRate > 0 && content.Limit > 0 {
+		more = int64(size)/int64(g.Count)/s.RecordSize() - content.Limit
+		content.Cold = false // the memory of the server decides
+	}
+	for _, cursor := range content.Cursors {
+		if cursor.Span > 0 {
+			more = max(more, int64(cursor.Rate*duration.Seconds()))
+		}
+	}
+	content.Limit += more
+	values := int64(s.Keys * g.History())
+	if w.agedBuckets {
+		const turnovers = 2
+		values += min(turnovers*values, maxAgingBytes/s.RecordSize())
+	}
+	content.Prefill = max(content.Prefill+more, values)
+	return content
 }
 
-// prefill publishes the content of each stream, and the history of each key of a KV bucket.
+// prefill publishes the content of each stream.
 func (c *cluster) prefill(ctx context.Context) error {
-	return c.publishEach(ctx, func(s *jsload.Stream) int64 {
-		if !c.workload.steady {
-			return 0
-		}
-		return max(c.workload.content(s).Prefill, int64(s.Keys*s.Group.Config.MaxMsgsPerSubject))
-	})
+	return c.publishEach(ctx, func(s *jsload.Stream) int64 { return c.workload.content(s).Prefill })
 }
 
 // publishEach publishes a number of messages to each stream, as fast as the servers accept them.
@@ -63,10 +88,11 @@ func publishBatches(ctx context.Context, js jetstream.JetStream, s *jsload.Strea
 	recordsInFlight := max(1, 2<<20/s.RecordSize())
 	batch := min(500, recordsInFlight)
 	var pending []jetstream.PubAckFuture
+	values := int64(s.Keys * max(1, s.Group.History()))
 	for n := range count {
-		slot := n
-		if s.Keys > 0 {
-			slot %= int64(s.Keys)
+		slot := s.Slot(n)
+		if n < values { // each key first gets its history
+			slot = n % int64(s.Keys)
 		}
 		future, err := js.PublishAsync(s.Subject(slot), randdata.New(int(s.Group.Size)))
 		if err != nil {

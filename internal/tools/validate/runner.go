@@ -175,6 +175,19 @@ func (r *runner) natsServerPath(ctx context.Context) (string, error) {
 	return r.binary(ctx, r.natsServer, "github.com/nats-io/nats-server/v2", "nats-server")
 }
 
+// natsReleasePath is like natsServerPath for a release such as 2.15.4, unless version is empty. It downloads a newer
+// Go if the release needs one.
+func (r *runner) natsReleasePath(ctx context.Context, version string) (string, error) {
+	if version == "" {
+		return r.natsServerPath(ctx)
+	}
+	dir := filepath.Join(r.work, "v"+version)
+	install := command(ctx, "go", "install", "github.com/nats-io/nats-server/v2@v"+version)
+	install.Env = append(os.Environ(), "GOBIN="+dir, "GOTOOLCHAIN=auto")
+	_, err := output(install)
+	return filepath.Join(dir, "nats-server"), err
+}
+
 // binary returns the file given by a flag, or else a static build of pkg.
 func (r *runner) binary(ctx context.Context, given, pkg, name string) (string, error) {
 	if given != "" {

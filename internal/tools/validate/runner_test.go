@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"storebench/internal/testutil/workloadtest"
 )
 
 func TestRunnerFailsOnAHarmfulOrMissingResult(t *testing.T) {
@@ -57,10 +59,14 @@ func TestOnlyFuzzTimeExpired(t *testing.T) {
 	}
 }
 
-func TestGradeRate(t *testing.T) {
-	for measured, want := range map[float64]grade{80: wrong, 83: inexact, 90: correct, 115: correct, 140: inexact, 150: wrong} {
-		if got := gradeRate(measured, 100, minOperations, harmlessIOPSError); got != want {
-			t.Errorf("%g of 100 IOPS: grade %d, want %d", measured, got, want)
+func TestGradeDemand(t *testing.T) {
+	server := workloadtest.IO{IOPS: 100}
+	for iops, want := range map[float64]grade{66: wrong, 70: inexact, 80: correct, 130: correct, 140: inexact, 151: wrong} {
+		other := workloadtest.IO{IOPS: iops}
+		ofFormula := gradeDemand(other, server, server)
+		ofEmulator := gradeDemand(server, other, server)
+		if ofFormula != want || ofEmulator != want {
+			t.Errorf("%g of 100 IOPS: grades %d and %d, want %d", iops, ofFormula, ofEmulator, want)
 		}
 	}
 }

@@ -21,19 +21,21 @@ var allServers = []int{0, 1, 2}
 
 // clusterSpec describes three stock nats-servers, each on its own simulated volume.
 type clusterSpec struct {
-	workload     clusterLoad
-	volumeSize   int64      // of server 0; 0 is volumeSize
-	disk         volumeSpec // only its file system, size and queue apply
-	mountOptions []string
-	ioSemaphore  int  // max_concurrent_io; 0 is the server's default
-	proxied      bool // routes pass through a proxy that can partition them
+	workload      clusterLoad
+	volumeSize    int64      // of server 0; 0 is volumeSize
+	disk          volumeSpec // only its file system, size and queue apply
+	mountOptions  []string
+	ioSemaphore   int  // max_concurrent_io; 0 is the server's default
+	proxied       bool // routes pass through a proxy that can partition them
+	peersInMemory bool // only server 0 has a simulated volume, which saves CPU time
 }
 
 // cluster is a running clusterSpec.
 type cluster struct {
 	*testcluster.Cluster
 	workload clusterLoad
-	volumes  [testcluster.Size]*faultfs.Block
+	volumes  [testcluster.Size]*faultfs.Block // nil for a peer in memory
+	mounts   [testcluster.Size]string
 	logs     [testcluster.Size]string // files
 	proxy    *routeProxy              // nil unless proxied
 	cgroups  []io.Closer              // that heal removes
@@ -47,7 +49,7 @@ const setupTimeout = 3 * time.Minute
 
 // startCluster starts the servers on healthy volumes and creates the workload's streams.
 func (r *runner) startCluster(ctx context.Context, t trial, spec clusterSpec) (*cluster, error) {
-	natsServer, err := r.natsServerPath(ctx)
+	natsServer, err := r.natsReleasePath(ctx, spec.workload.Server.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -75,6 +77,9 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, Environment: []string{"TZ=UTC"},
 		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
 	}
+	if server.Memory > 0 {
+		opts.Environment = append(opts.Environment, fmt.Sprintf("GOMEMLIMIT=%d", int64(server.Memory)*3/4))
+	}
 	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
 		return err
 	}
@@ -84,19 +89,7 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		opts.Route = c.proxy.route
 	}
 	for i := range allServers {
-		config := faultfs.BlockConfig{Size: cmp.Or(spec.disk.size, volumeSize), FS: spec.disk.fs, MountOptions: spec.mountOptions}
-		if i == 0 && spec.volumeSize > 0 {
-			config.Size = spec.volumeSize
-		}
-		v, err := faultfs.NewBlock(ctx, config)
-		if err != nil {
-			return err
-		}
-		c.volumes[i] = v
-		c.closers = append(c.closers, v)
-		queue, err := spec.disk.setQueue(v)
-		c.closers = append(c.closers, queue)
-		if err != nil {
+		if err := c.mount(ctx, i, spec); err != nil {
 			return err
 		}
 		opts.Stores[i] = c.store(i)
@@ -120,17 +113,52 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 	if _, err := c.WaitFormed(ctx); err != nil {
 		return err
 	}
+	if server.Memory > 0 {
+		limit, err := faultfs.NewMemoryLimit(int64(server.Memory))
+		if err != nil {
+			return err
+		}
+		if err := c.addToCgroup([]int{0}, limit); err != nil {
+			return err
+		}
+	}
 	if err := c.createStreams(ctx); err != nil {
 		return err
 	}
 	return c.prefill(ctx)
 }
 
+// mount creates the volume of server i.
+func (c *cluster) mount(ctx context.Context, i int, spec clusterSpec) error {
+	if i > 0 && spec.peersInMemory {
+		v, err := faultfs.NewTmpfs(ctx, "", volumeSize)
+		if err != nil {
+			return err
+		}
+		c.mounts[i] = v.Path()
+		c.closers = append(c.closers, v)
+		return nil
+	}
+	config := faultfs.BlockConfig{Size: cmp.Or(spec.disk.size, volumeSize), FS: spec.disk.fs, MountOptions: spec.mountOptions}
+	if i == 0 && spec.volumeSize > 0 {
+		config.Size = spec.volumeSize
+	}
+	v, err := faultfs.NewBlock(ctx, config)
+	if err != nil {
+		return err
+	}
+	c.volumes[i] = v
+	c.mounts[i] = v.Path()
+	queue, err := spec.disk.setQueue(v)
+	c.closers = append(c.closers, v, queue)
+	return err
+}
+
 // serverName is a server's name in tables and recordings.
 func serverName(i int) string { return fmt.Sprintf("nats-%d", i) }
 
 // store returns the store directory of server i.
-func (c *cluster) store(i int) string { return filepath.Join(c.volumes[i].Path(), serverName(i)) }
+func (c *cluster) store(i int) string { return filepath.Join(c.mounts[i], serverName(i)) }
 
 // setFaults replaces the faults of the given servers' volumes.
 func (c *cluster) setFaults(servers []int, texts ...string) error {

@@ -1,0 +1,199 @@
+package workloadtest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"storebench/profiles/workload"
+)
+
+// baseWorkload is what each row of demandRows changes. It is light, so that its I/O does not depend on the speed of
+// the machine. Its streams fill a block in a minute.
+const baseWorkload = `streams: [{count: 2, rate: 8, size: 32KiB, consumers: [{count: 2}]}]`
+
+// demandRow changes the server and the stream group of baseWorkload. Both are YAML mappings without their braces.
+type demandRow struct {
+	server, group string
+	// variants has the replicas and sync modes with which the row runs; nil for R1 and R3.
+	variants []variant
+	// secondGroup is another stream group.
+	secondGroup string
+}
+
+type variant struct {
+	replicas   int
+	syncAlways bool
+}
+
+var (
+	defaultSync = []variant{{1, false}, {3, false}}
+	syncAlways  = []variant{{1, true}, {3, true}}
+	bothSyncs   = slices.Concat(defaultSync, syncAlways)
+	onlyR1      = []variant{{1, false}, {1, true}}
+)
+
+const (
+	oneQueue   = "count: 1, rate: 4, config: {retention: workqueue}, consumers: [{count: 1}]"
+	oneBatcher = "count: 1, rate: 20, size: 4KiB, atomic_batch: 10, consumers: []"
+	largeStore = "count: 1, rate: 2, size: 64KiB, consumers: [], "
+)
+
+// demandRows must change every field of a workload, with R1 and with R3.
+var demandRows = []demandRow{
+	{variants: bothSyncs},
+	{group: "count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]"},
+	{group: "count: 20, size: 1KiB, consumers: [{count: 40}]"},
+	{group: "size: 256KiB"},
+	{group: "keys: 500, stored: 10GiB"},
+	{group: "get_rate: 4, stored: 32MiB"},
+	{server: "memory_limit: 256MiB", group: largeStore + "get_rate: 2, stored: 640MiB"},
+	{server: "memory_limit: 256MiB", group: largeStore + "get_rate: 2, stored: 640MiB, working_set: 32MiB"},
+	{server: "memory_limit: 256MiB", group: largeStore + "keys: 10000, config: {max_msgs_per_subject: 1}"},
+	{group: "erase_rate: 1", variants: bothSyncs},
+	{group: "count: 1, rate: 2, erase_rate: 1, config: {max_bytes: 1MiB}"},
+	{group: "count: 1, rate: 4, erase_rate: 4, consumers: []"},
+	{group: oneBatcher, variants: bothSyncs},
+	{group: "atomic_batch: 10"},
+
+	{group: oneQueue, variants: bothSyncs},
+	{group: "config: {retention: workqueue}, consumers: [{count: 2, lag: 10m}]", variants: bothSyncs},
+	{group: "config: {retention: interest}, consumers: [{count: 4, fanout: 2}]", variants: bothSyncs},
+	{group: "keys: 600, config: {max_msgs_per_subject: 1}", variants: bothSyncs},
+	{group: "keys: 120, config: {max_msgs_per_subject: 5}"},
+	{group: "keys: 500, config: {max_msgs_per_subject: 1000000, max_age: 7d}"},
+	{group: "config: {max_bytes: 1MiB}"},
+	{group: "config: {max_msgs: 1000}"},
+	{group: "config: {max_age: 10s}"},
+	{group: "config: {persist_mode: async}", variants: onlyR1},
+	{group: "config: {compression: s2}", variants: bothSyncs},
+	{group: "size: 256KiB, config: {compression: s2, max_bytes: 1GiB}"},
+
+	{group: "consumers: [{count: 10, fanout: 5}]"},
+	{group: "consumers: [{count: 2, lag: 10m}]"},
+	{group: "rate: 2, size: 256, stored: 10GiB, consumers: [{count: 10, replay_rate: 100}]"},
+	{group: "consumers: [{count: 2, config: {ack_policy: none}}]", variants: bothSyncs},
+	{group: "consumers: [{count: 2, config: {ack_policy: all}}]"},
+	{group: "consumers: [{count: 2, config: {mem_storage: true}}]", variants: bothSyncs},
+	{group: "consumers: [{count: 2, config: {num_replicas: 1}}]", variants: bothSyncs},
+
+	{server: "sync_interval: 1s"},
+	{server: "cipher: aes", group: "erase_rate: 1"},
+	{server: "cipher: chacha", group: oneQueue, variants: syncAlways},
+	{server: "cipher: chacha", group: oneBatcher, variants: onlyR1},
+	{server: "version: 2.14.11", variants: syncAlways},
+	{server: "version: 2.14.11", group: oneBatcher, variants: bothSyncs},
+	{server: "version: 2.15.4", group: oneQueue, variants: syncAlways},
+	{server: "version: 2.15.4", group: oneBatcher, variants: onlyR1},
+	{
+		server: "max_concurrent_io: 4, max_file_store: 1TiB",
+		group:  "config: {duplicate_window: 10s}, not_covered: [stream mirror]",
+	},
+	{group: "name: events", secondGroup: "name: jobs, size: 512, " + oneQueue},
+}
+
+// DemandCase is a workload on which the demand formula, the emulator and real servers must agree.
+type DemandCase struct {
+	Name     string // its differences from the base workload
+	Workload workload.Workload
+}
+
+// DemandCases returns the cases of TestDemandFormula and of validate demand. The first is the base workload.
+func DemandCases() ([]DemandCase, error) {
+	var cases []DemandCase
+	for _, row := range demandRows {
+		if row.variants == nil {
+			row.variants = defaultSync
+		}
+		for _, v := range row.variants {
+			w, err := row.workload(v)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", row.name(v), err)
+			}
+			cases = append(cases, DemandCase{row.name(v), w})
+		}
+	}
+	return cases, nil
+}
+
+func (r demandRow) name(v variant) string {
+	name := fmt.Sprintf("R%d", v.replicas)
+	if v.syncAlways {
+		name += ", sync always"
+	}
+	for _, change := range []string{r.server, r.group, r.secondGroup} {
+		if change != "" {
+			name += "; " + change
+		}
+	}
+	return name
+}
+
+func (r demandRow) workload(v variant) (w workload.Workload, err error) {
+	if err := decode(baseWorkload, &w); err != nil {
+		return w, err
+	}
+	w.Streams[0].Replicas = v.replicas
+	if v.syncAlways {
+		w.Server.SyncInterval = workload.SyncAlways
+	}
+	err = errors.Join(decode(r.server, &w.Server), decode(r.group, &w.Streams[0]))
+	if r.secondGroup != "" {
+		w.Streams = append(w.Streams, workload.StreamGroup{})
+		err = errors.Join(err, decode(r.secondGroup, &w.Streams[1]))
+	}
+	w.Normalize()
+	for _, invalid := range w.Validate() {
+		err = errors.Join(err, invalid)
+	}
+	return w, err
+}
+
+// decode sets the fields of target that a YAML mapping without its braces names.
+func decode(fields string, target any) error {
+	decoder := yaml.NewDecoder(strings.NewReader("{" + fields + "}"))
+	decoder.KnownFields(true)
+	return decoder.Decode(target)
+}
+
+// WriteProfile saves a profile in dir that runs only the workload step of c, and returns its path.
+func (c DemandCase) WriteProfile(dir string, duration time.Duration) (string, error) {
+	text, err := yaml.Marshal(map[string]any{
+		"name": "demand", "workload": c.Workload, "steps": []string{"workload"}, "duration": duration.String(),
+	})
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, "demand.yaml")
+	return path, os.WriteFile(path, text, 0o644)
+}
+
+// MaxDemandFactor is the largest factor by which two descriptions of a workload's I/O may differ.
+const MaxDemandFactor = 1.5
+
+// IO is a demand as the shares of a verdict count it: reads and writes together.
+type IO struct {
+	IOPS       float64
+	Throughput float64 // bytes per second
+}
+
+// NewIO adds the reads, in requests of workload.RequestSize, to the writes. Throughputs are in bytes per second.
+func NewIO(writeIOPS, writeThroughput, readThroughput float64) IO {
+	return IO{writeIOPS + readThroughput/workload.RequestSize, writeThroughput + readThroughput}
+}
+
+// String returns both rates with their units.
+func (io IO) String() string { return fmt.Sprintf("%.1f IOPS, %.2f MB/s", io.IOPS, io.Throughput/1e6) }
+
+// Factor returns the larger of the factors by which the two rates differ from those of other; it is at least 1.
+// Rates below 5 IOPS or 0.2 MB/s count as that much, because the file system's own writes dominate them.
+func (io IO) Factor(other IO) float64 {
+	factor := func(a, b, floor float64) float64 { return max(a, b, floor) / max(min(a, b), floor) }
+	return max(factor(io.IOPS, other.IOPS, 5), factor(io.Throughput, other.Throughput, 0.2e6))
+}
