@@ -1,6 +1,6 @@
 # Reproduces the catch-up of an outage.
 name: incident-catchup
-version: 8
+version: 9
 description: >-
   Measures the time and memory that a new server needs to catch up. In one outage, a 9 GB
   stream with 41 consumers took 77 GB of memory. The stream is as large as the machine,
@@ -10,7 +10,8 @@ workload:
   streams:
     - {count: 1, rate: 1000, size: 1KiB, consumers: [{count: 41}]}
 duration: 6m
-steps: [canary, fsync, last-checksum, write-full-state, workload, catchup]
+steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+        failover, startup, publish-rate, catchup]
 thresholds:
   - fail: catchup_missing <= 0
     why: >-

@@ -50,13 +50,13 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 	return slices.Insert(thresholds, position, override)
 }
 
-// Loosened returns the IDs of the statistics, such as fsync.p99, for which custom thresholds accept a value
+// Loosened returns the IDs of the statistics, such as fsync.p99, for which thresholds accept a value
 // that the default profile would warn about or fail, given workload w.
 func Loosened(thresholds []Threshold, w workload.Workload) []string {
 	var ids []string
-	for _, builtin := range embeddedThresholds(Default) {
-		customizes := func(t Threshold) bool { return t.Custom && t.ID() == builtin.ID() }
-		if !builtin.When.Holds(w) || !slices.ContainsFunc(thresholds, customizes) {
+	for _, builtin := range defaultThresholds() {
+		sameStatistic := func(t Threshold) bool { return t.ID() == builtin.ID() }
+		if !builtin.When.Holds(w) || !slices.ContainsFunc(thresholds, sameStatistic) {
 			continue
 		}
 		enforces := func(t Threshold) bool {

@@ -26,7 +26,7 @@ type Threshold struct {
 	Why    string // what breaks in NATS
 	Source string // where the value comes from
 	// Inherited is set if the threshold comes from the extended profile. An inherited threshold applies only
-	// if a step measures its metric.
+	// if a step measures its metric; see Omitted for those that a verdict needs.
 	Inherited bool
 	// Custom is set if the user chose the threshold. Failing it then need not mean that a server would
 	// suffer.

@@ -14,7 +14,7 @@ type Status int
 const (
 	Pass Status = iota - 3
 	Warn
-	Incomplete // of a run only: nothing failed, but steps were skipped
+	Incomplete // of a run only: nothing failed, but evidence is missing
 	Inconclusive
 	Fail
 )

@@ -125,5 +125,9 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), report)
+	writeErr := f.out.write(cmd.Context(), cmd.OutOrStdout(), report)
+	if report.Incomplete != "" {
+		return finalError(writeErr, codeError(exitInconclusive))
+	}
+	return writeErr
 }

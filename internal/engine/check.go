@@ -99,7 +99,10 @@ func Prepare(req Request) (*Prepared, error) {
 	duration := cmp.Or(req.Duration, time.Duration(p.Duration))
 	c.Run.Profile.Duration = units.Duration(duration)
 	c.Runner.Soak = p.Soak
-	c.Runner.TimeLimit = duration
+	if slices.ContainsFunc(c.Steps, func(s runner.Step) bool { return s.Final }) {
+		c.Runner.FinalTime = slowVolumeTime
+	}
+	c.Runner.TimeLimit = duration + c.Runner.FinalTime
 	if !p.Soak {
 		c.Runner.TimeLimit += slowVolumeTime
 	}
@@ -217,6 +220,10 @@ const (
 	maxSoakCountFactor = 6
 )
 
+// minSoakLengthFactor keeps the workload's rounds longer than evaluate.MinLoad. A soak of a few minutes has fewer
+// rounds instead.
+const minSoakLengthFactor = 0.2
+
 // lengthTolerance is the relative change below which rounds keep their defined length.
 const lengthTolerance = 0.05
 
@@ -229,7 +236,7 @@ func scaleFor(req Request, steps []runner.Step) roundScale {
 	if req.Profile.Soak {
 		hours := duration / float64(time.Hour)
 		scale.count = max(minSoakCountFactor, hours)
-		scale.count = min(maxSoakCountFactor, scale.count)
+		scale.count = min(maxSoakCountFactor, scale.count, hours/minSoakLengthFactor)
 		scale.length = hours / scale.count
 	} else if measuring > 0 {
 		// Setup takes a fixed time, so the rounds absorb the whole difference from the duration. If that
@@ -244,8 +251,12 @@ func scaleFor(req Request, steps []runner.Step) roundScale {
 	return scale
 }
 
-// apply returns s with scaled rounds. Their warm-up may shrink, but does not grow.
+// apply returns s with scaled rounds. Their warm-up may shrink, but does not grow. The final steps of a soak
+// are not scaled.
 func (r roundScale) apply(s runner.Step) runner.Step {
+	if s.Final {
+		return s
+	}
 	s.Rounds = int(math.Ceil(float64(s.Rounds) * r.count))
 	s.Duration = scaled(s.Duration, r.length)
 	s.Warmup = scaled(s.Warmup, min(1, r.length))
@@ -258,7 +269,8 @@ func scaled(d time.Duration, factor float64) time.Duration {
 }
 
 // addThresholds adds the profile's thresholds that apply to the workload, and then the user's. A threshold on
-// a metric that no step measures is an error, unless the profile has only inherited it.
+// a metric that no step measures is an error, unless the profile has only inherited it. If a verdict
+// needs that threshold, the run is incomplete; see evaluate.Missing.
 func (c *Prepared) addThresholds(req Request) error {
 	for _, t := range req.Profile.Thresholds {
 		measured := c.hasStepFor(t.Metric)
@@ -268,6 +280,8 @@ func (c *Prepared) addThresholds(req Request) error {
 		case !measured:
 			return fmt.Errorf("profile %s: threshold %q: no step measures %s with this workload",
 				req.Profile.Name, t, t.Metric)
+		case unsupported != "" && t.Level == profiles.LevelFail:
+			return fmt.Errorf("profile %s: threshold %q: %s", req.Profile.Name, t, unsupported)
 		case unsupported != "":
 			note := fmt.Sprintf("threshold %s was not evaluated: %s", t, unsupported)
 			c.Runner.Notes = append(slices.Clip(c.Runner.Notes), note)

@@ -27,9 +27,9 @@ const (
 	// trialShare is the length of a trial's workload and cluster rounds, as a share of their length in the
 	// check.
 	trialShare = 0.4
-	// minTrial is the length below which a trial does not shorten those rounds, so that they can measure a
-	// rate.
-	minTrial = 3 * time.Second
+	// minClusterTrial is the length below which a trial does not shorten a cluster round, so that it can measure
+	// a rate. For the workload, that length is evaluate.MinLoad.
+	minClusterTrial = 3 * time.Second
 	// predictedTrials is the number of trials for each boundary after which the search only bisects.
 	predictedTrials = 3
 )
@@ -85,10 +85,8 @@ type planner struct {
 func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 	check := &p.plan.Check
 	verdict, limits := capacity.OfPlan(&p.plan) // so far, its only trial is the check
-	workloadMeasured := verdict.Demand != nil
-	complete := workloadMeasured && len(check.SkippedSteps()) == 0
-	noLoadCanPass := limits.Blocker != nil
-	if noLoadCanPass || !complete || check.HasIncident(endingIncidents...) {
+	noLoadCanPass := limits.Blocker != nil || verdict.Missing.InEveryRun()
+	if noLoadCanPass || verdict.Demand == nil || check.HasIncident(endingIncidents...) {
 		return
 	}
 	fromClusterStep := func(f evaluate.Finding) bool { return check.StepOf(f.Metric()).Measures(metrics.PublishAck) }
@@ -211,18 +209,23 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 	for _, s := range checkSteps {
 		described := s.Describe()
 		if !described.UnderLoad() {
+			reused := reusableRounds(&p.plan.Check, described)
+			for _, m := range reused.Metrics() { // the trial does not lack the rounds that were left out
+				described.Rounds = min(described.Rounds, len(reused.Readings(m)))
+			}
 			c.Run.Steps = append(c.Run.Steps, described)
-			c.Run.Rounds = append(c.Run.Rounds, reusableRounds(&p.plan.Check, described)...)
+			c.Run.Rounds = append(c.Run.Rounds, reused...)
 			continue
 		}
 		isCluster := s.Probe.Info().RunsCluster()
 		if isCluster && !needsCluster {
 			continue
 		}
-		isWorkload := described.Measures(metrics.Backlog)
-		if isCluster || isWorkload {
-			shortest := min(s.Duration, minTrial)
-			s.Duration = max(shortest, scaled(s.Duration, trialShare))
+		switch {
+		case isCluster:
+			s.Duration = shortened(s.Duration, minClusterTrial)
+		case described.Measures(metrics.Backlog):
+			s.Duration = shortened(s.Duration, evaluate.MinLoad)
 		}
 		c.Steps = append(c.Steps, s)
 		c.Run.Steps = append(c.Run.Steps, s.Describe())
@@ -232,6 +235,11 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 		return !c.hasStepFor(t.Metric)
 	})
 	return c, nil
+}
+
+// shortened returns the length in a trial of a round that has the length d in the check.
+func shortened(d, floor time.Duration) time.Duration {
+	return max(min(d, floor), scaled(d, trialShare))
 }
 
 // trialRequest returns the plan's request with the workload w. With another sync mode a step may be absent,

@@ -22,6 +22,8 @@ type stepKind struct {
 	// those of one hour of a soak (see runner.Runner.Soak). quick and soak default to full.
 	full, quick, soak rounds
 	setup             time.Duration // see runner.Step
+	// final marks a step that measures a capacity. A soak runs it after the workload; see runner.Step.
+	final bool
 	// appliesTo, if set, restricts the step to some workloads. The step's time then adds to the profile's
 	// duration.
 	appliesTo func(workload.Workload) bool
@@ -46,15 +48,17 @@ var stepKinds = []stepKind{
 	},
 	{
 		name: "dir-sync", probe: func(Request) probes.Probe { return &probes.DirSync{} },
-		full: rounds{1, 200 * ms, 0}, quick: rounds{1, 100 * ms, 0},
+		full: rounds{1, 200 * ms, 0}, quick: rounds{1, 100 * ms, 0}, soak: rounds{1, time.Second, 0},
 	},
 	{
 		name: "write-iops", probe: func(Request) probes.Probe { return &probes.WriteIOPS{} },
 		full: rounds{5, 400 * ms, 150 * ms}, quick: rounds{3, 400 * ms, 150 * ms},
+		// The longer warm-up spends the burst credit that accrues between two rounds.
+		soak: rounds{5, 500 * ms, 500 * ms}, final: true,
 	},
 	{
 		name: "throughput", probe: func(Request) probes.Probe { return &probes.Throughput{} },
-		full: rounds{5, time.Second, 0}, quick: rounds{3, 500 * ms, 250 * ms}, setup: 200 * ms,
+		full: rounds{5, time.Second, 0}, quick: rounds{3, 500 * ms, 250 * ms}, setup: 200 * ms, final: true,
 	},
 	{
 		name: "last-checksum", probe: lastChecksumProbe,
@@ -80,13 +84,13 @@ var stepKinds = []stepKind{
 		full: rounds{1, ms, 0}, setup: 3 * time.Second,
 	},
 	{
-		name: "cluster", probe: clusterProbe,
+		name: "cluster", probe: clusterProbe, final: true,
 		full: rounds{1, 4 * time.Second, 300 * ms}, quick: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
 	{
 		// This replaces the cluster step in a profile that runs real servers only if messages wait for
 		// fsyncs.
-		name: "publish-rate", probe: clusterProbe, appliesTo: workload.Workload.WaitsForFsync,
+		name: "publish-rate", probe: clusterProbe, final: true, appliesTo: workload.Workload.WaitsForFsync,
 		full: rounds{1, 3 * time.Second, 300 * ms}, setup: clusterSetup,
 	},
 	// A catch-up runs to its end. Its stream is shrunk until the catch-up is expected to fit the round.
@@ -135,7 +139,7 @@ func (k stepKind) step(req Request) runner.Step {
 	}
 	return runner.Step{
 		Name: k.name, Probe: k.probe(req), Rounds: r.count, Duration: r.duration, Warmup: r.warmup, Setup: k.setup,
-		Shrink: true,
+		Shrink: true, Final: k.final && req.Profile.Soak && slices.Contains(req.Profile.Steps, "workload"),
 	}
 }
 

@@ -54,7 +54,7 @@ func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	v.Headroom = nil
 
 	c := searchResult(plan, trials)
-	if blocker != nil {
+	if blocker != nil || v.Missing.InEveryRun() {
 		return v, &Capacity{Blocker: blocker, Trials: c.Trials}
 	}
 	if plan.OtherSync != nil {

@@ -79,10 +79,7 @@ func summarize(run *results.Run, factor float64, v evaluate.Verdict) Trial {
 			t.MachineLimit = v.Demand.LimitedBy
 		}
 	}
-	hasThresholds := len(v.Deciding()) > 0
-	incomplete := v.Demand == nil || !hasThresholds || len(run.SkippedSteps()) > 0
-	limitedByMachine := t.MachineLimit != ""
-	if limitedByMachine || incomplete {
+	if t.MachineLimit != "" || v.Missing.Any() {
 		t.Status = max(t.Status, results.Inconclusive)
 	}
 	return t

@@ -18,8 +18,7 @@ import (
 // Candidate is an evaluated group of runs.
 type Candidate struct {
 	Group
-	// Verdict comes from the rounds of all Runs together. It is at best Incomplete if any run
-	// skipped steps or was interrupted. It is nil without runs.
+	// Verdict is that of the worst of Runs, like Headroom, Problem and Metrics. It is nil without runs.
 	Verdict *results.Status `json:"verdict"`
 	// FileSystem and Durability come from the least durable of Runs.
 	FileSystem string                 `json:"file_system,omitempty"`
@@ -31,7 +30,7 @@ type Candidate struct {
 	Tied bool `json:"tied,omitempty"`
 	// Problem is the most severe finding that did not pass.
 	Problem *evaluate.Finding `json:"problem,omitempty"`
-	// Metrics has the latencies of a check's latency table by metric, over all Runs.
+	// Metrics has the latencies of a check's latency table by metric.
 	Metrics map[metrics.Metric]measure.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
@@ -39,28 +38,33 @@ type Candidate struct {
 	// reference.
 	Unmatched []string `json:"unmatched,omitempty"`
 
-	// Merged has the rounds of all Runs, and Findings are its evaluation.
-	Merged   *results.Run       `json:"-"`
+	// Worst is the run that decides, and Findings and Missing are its evaluation.
+	Worst    Source             `json:"-"`
 	Findings []evaluate.Finding `json:"-"`
+	Missing  evaluate.Missing   `json:"-"`
 }
 
-// byRank orders candidates from best to worst: by the evidence against their durability, then by verdict, by
-// headroom, and by the margin of their worst problem. Candidates without a verdict come last.
+// byRank orders candidates from best to worst: by the evidence against their durability, and then by byResult.
+// Candidates without a verdict come last.
 func byRank(a, b *Candidate) int {
-	verdict := func(c *Candidate) results.Status {
-		if !c.HasResult() {
-			return results.Fail + 1 // worse than any verdict
-		}
-		return *c.Verdict
-	}
 	risk := func(c *Candidate) int {
 		if !c.HasResult() {
 			return math.MaxInt
 		}
 		return c.Durability.Risk()
 	}
+	return cmp.Or(cmp.Compare(risk(a), risk(b)), byResult(a, b))
+}
+
+// byResult orders candidates from best to worst: by verdict, by headroom, and by the margin of their worst problem.
+func byResult(a, b *Candidate) int {
+	verdict := func(c *Candidate) results.Status {
+		if !c.HasResult() {
+			return results.Fail + 1 // worse than any verdict
+		}
+		return *c.Verdict
+	}
 	return cmp.Or(
-		cmp.Compare(risk(a), risk(b)),
 		cmp.Compare(verdict(a), verdict(b)),
 		cmp.Compare(b.headroomRatio(), a.headroomRatio()),
 		cmp.Compare(b.problemMargin(), a.problemMargin()),
@@ -141,36 +145,46 @@ func evaluateAll(candidates []*Candidate) {
 	_ = workers.Wait() // no worker fails
 }
 
-// evaluate sets the verdict, headroom and metrics from the candidate's runs.
+// evaluate sets the verdict, headroom and metrics from the worst of the candidate's runs.
 func (c *Candidate) evaluate() {
 	if len(c.Runs) == 0 {
 		return
 	}
-	var v evaluate.Verdict // of the only run, or of all runs together
-	bestPossible := results.Pass
-	for i, run := range runsOf(c.Runs) {
-		v = evaluate.Run(run)
-		c.Runs[i].Verdict = new(v.Status)
-		c.CPUContention = max(c.CPUContention, run.Rounds.CPULost())
-		if i == 0 || v.Durability.Risk() > c.Durability.Risk() {
-			c.FileSystem = run.Volume.FileSystem
-			c.Durability = v.Durability
-		}
-		if run.HasIncident(results.Interrupted) || len(run.SkippedSteps()) > 0 {
-			bestPossible = results.Incomplete
-		}
+	var each []*Candidate
+	for i, s := range c.Runs {
+		alone := candidateOf(s)
+		each = append(each, alone)
+		c.Runs[i].Verdict = alone.Verdict
+		c.CPUContention = max(c.CPUContention, s.Run.Rounds.CPULost())
 	}
-	c.Merged = c.Runs[0].Run
-	if len(c.Runs) > 1 {
-		c.Merged, v = evaluate.Merged(runsOf(c.Runs))
+	// The ID breaks ties, so that the order of the runs never matters.
+	slices.SortStableFunc(each, func(a, b *Candidate) int { return cmp.Compare(a.Worst.ID, b.Worst.ID) })
+
+	leastDurable := slices.MaxFunc(each, byRank)
+	c.FileSystem = leastDurable.Worst.Run.Volume.FileSystem
+	c.Durability = leastDurable.Durability
+
+	worst := slices.MaxFunc(each, byResult)
+	c.Worst = worst.Worst
+	c.Verdict = worst.Verdict
+	c.Headroom = worst.Headroom
+	c.Problem = worst.Problem
+	c.Findings = worst.Findings
+	c.Missing = worst.Missing
+	c.Metrics = operationLatencies(c.Worst.Run.Rounds)
+}
+
+// candidateOf evaluates a single run, so that it can be ranked.
+func candidateOf(s Source) *Candidate {
+	v := evaluate.Run(s.Run)
+	c := &Candidate{
+		Worst: s, Verdict: new(v.Status), Durability: v.Durability, Headroom: v.Headroom,
+		Findings: v.Findings, Missing: v.Missing,
 	}
-	c.Verdict = new(max(v.Status, bestPossible))
-	c.Headroom = v.Headroom
-	c.Findings = v.Findings
 	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]
 	}
-	c.Metrics = operationLatencies(c.Merged.Rounds)
+	return c
 }
 
 // operationLatencies returns the percentiles of each metric in rounds that is the latency of an operation.

@@ -70,10 +70,11 @@ func splitByWorkload(volume Group, numbers map[*results.Run]int) (groups []Group
 	return groups
 }
 
-// distinct keeps the first source of each run. For every other source, duplicates has its file and the file
-// of the source that was kept.
+// distinct keeps one source of each run: the worst, since a copy may have been saved with other thresholds. For
+// every other source, duplicates has its file and the file of the source that was kept.
 func distinct(sources []Source) (kept []Source, duplicates [][2]string) {
 	for _, same := range results.GroupBy(sources, func(s Source) string { return s.ID }) {
+		slices.SortStableFunc(same, func(a, b Source) int { return byResult(candidateOf(b), candidateOf(a)) })
 		kept = append(kept, same[0])
 		for _, s := range same[1:] {
 			duplicates = append(duplicates, [2]string{s.File, same[0].File})

@@ -140,6 +140,9 @@ func detectSlowdowns(run *results.Run) (slowdowns []Slowdown) {
 			continue
 		}
 		readings := run.Rounds.Readings(metric)
+		if !metric.Is(metrics.Isolated) {
+			readings = untilEndOfLoad(run, readings)
+		}
 		for _, subject := range readings.Subjects() {
 			if s, ok := detectSlowdown(readings.Of(subject), run.Started); ok {
 				slowdowns = append(slowdowns, s)
@@ -147,6 +150,18 @@ func detectSlowdowns(run *results.Run) (slowdowns []Slowdown) {
 		}
 	}
 	return slowdowns
+}
+
+// untilEndOfLoad drops the readings after the last round of the workload. The final steps of a soak saturate the
+// volume, which slows the canary down on any volume.
+func untilEndOfLoad(run *results.Run, readings measure.Readings) measure.Readings {
+	load := run.Rounds.Readings(metrics.Backlog)
+	if len(load) == 0 {
+		return readings
+	}
+	last := load[len(load)-1]
+	end := last.Start.Add(units.FromSeconds(last.Elapsed))
+	return readings.Where(func(r measure.Reading) bool { return r.Start.Before(end) })
 }
 
 // significantSlowdowns drops the slowdowns that may be only a bad period at the end of the run. Of n rounds,

@@ -8,7 +8,8 @@
 //     becomes a pass, and no sample is discarded.
 //  3. A certain failure ends the run early, and an undecided threshold may get more rounds (progress.go).
 //
-// Rules about the run as a whole are in rules.go. The verdict is the worst finding.
+// Rules about the run as a whole are in rules.go. The verdict is the worst finding, and at best Incomplete
+// without the evidence that its promise needs (evidence.go).
 package evaluate
 
 import (
@@ -27,6 +28,7 @@ const Rules = 26
 type Verdict struct {
 	Status   results.Status
 	Findings []Finding
+	Missing  Missing
 	// Durability is the volume's state, or suspect if the measurements suggest a no-op fsync.
 	Durability system.DurabilityState
 	// NoopSyncTested reports that fsyncs could be compared with the I/O requests that they caused.
@@ -41,12 +43,8 @@ type Verdict struct {
 }
 
 // Run returns the verdict of a run.
-func Run(run *results.Run) Verdict { return verdict(run, applyRules(run)) }
-
-// verdict evaluates the thresholds of a run, and combines them with the findings of the rules about the run
-// as a whole.
-func verdict(run *results.Run, ruleFindings []Finding) Verdict {
-	v := Verdict{Findings: ruleFindings, Durability: run.Volume.Durability.State}
+func Run(run *results.Run) Verdict {
+	v := Verdict{Findings: applyRules(run), Durability: run.Volume.Durability.State}
 	if v.Has(RulePlatform) { // the thresholds assume measurements that this system cannot make
 		v.Status = v.MeasuredStatus()
 		return v
@@ -70,24 +68,18 @@ func verdict(run *results.Run, ruleFindings []Finding) Verdict {
 
 	withholdWarmup(v.Findings)
 	v.Status = v.MeasuredStatus()
-	if len(run.SkippedSteps()) > 0 {
+	v.Missing = missingEvidence(run)
+	if v.Missing.Any() {
 		v.Status = max(v.Status, results.Incomplete)
 	}
 	return v
 }
 
-// MeasuredStatus returns the status of the steps that ran, ignoring any that were skipped. Without a
-// decided threshold a run cannot pass.
+// MeasuredStatus returns the status of the worst finding. It ignores Missing, so it promises nothing.
 func (v Verdict) MeasuredStatus() results.Status {
 	status := results.Pass
 	for _, f := range v.Findings {
 		status = max(status, f.Outcome.Status())
-	}
-	isDecidedThreshold := func(f Finding) bool {
-		return f.IsThreshold() && f.Outcome != Skipped && f.Outcome != Undecided
-	}
-	if !slices.ContainsFunc(v.Findings, isDecidedThreshold) {
-		return max(status, results.Inconclusive)
 	}
 	return status
 }
@@ -124,35 +116,4 @@ func (v Verdict) Deciding() (deciding []Finding) {
 	}
 	slices.SortStableFunc(deciding, func(a, b Finding) int { return a.Metric().Order() - b.Metric().Order() })
 	return deciding
-}
-
-// Merged evaluates several runs of one volume as one run. It returns a copy of the newest run with the rounds
-// of all runs, and the verdict. The thresholds apply to the combined rounds, and the other rules to each run.
-func Merged(runs []*results.Run) (*results.Run, Verdict) {
-	runs = slices.SortedStableFunc(slices.Values(runs), func(a, b *results.Run) int {
-		return a.Started.Compare(b.Started)
-	})
-	merged := *runs[len(runs)-1]
-	merged.Rounds = nil
-	for _, run := range runs {
-		merged.Rounds = append(merged.Rounds, run.Rounds...)
-	}
-	return &merged, verdict(&merged, applyRulesToEach(runs))
-}
-
-// applyRulesToEach returns the findings of applyRules for all runs. It keeps an inconclusive finding only if
-// every run has a finding with the same ID.
-func applyRulesToEach(runs []*results.Run) []Finding {
-	var findings []Finding
-	runsByID := map[string]int{}
-	for _, run := range runs {
-		found := applyRules(run)
-		findings = append(findings, found...)
-		for _, group := range results.GroupBy(found, Finding.ID) {
-			runsByID[group[0].ID()]++
-		}
-	}
-	return slices.DeleteFunc(findings, func(f Finding) bool {
-		return f.Outcome == Inconclusive && runsByID[f.ID()] < len(runs)
-	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"storebench/internal/metrics"
-	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/measure"
@@ -139,35 +138,5 @@ func TestRun(t *testing.T) {
 				t.Errorf("%s with %q, want %s with %q", v.Status, got, tt.want, tt.findings)
 			}
 		})
-	}
-}
-
-func TestMerged(t *testing.T) {
-	newRun := func(latency time.Duration, kinds ...results.IncidentKind) *results.Run {
-		run := runOf(t, one(latencies(ops(60, latency))), "fsync.p99 < 10ms")
-		for _, kind := range kinds {
-			run.Incidents = append(run.Incidents, results.Incident{Kind: kind})
-		}
-		return run
-	}
-	skipped := runtest.Empty(t, "fsync.p99 < 10ms")
-	skipped.Steps = []results.Step{{Name: "fsync", Metrics: []metrics.Metric{metrics.Fsync}, Skipped: true}}
-	for _, tt := range []struct {
-		name         string
-		older, newer *results.Run
-		want         results.Status
-	}{
-		{"enough samples together", newRun(ms), newRun(ms), pass},
-		{"one slow run", newRun(50 * ms), newRun(ms), fail},
-		{"an I/O error in one run", newRun(ms, results.VolumeError), newRun(ms), fail},
-		{"a tool error in one run", newRun(ms), newRun(ms, results.ToolError), pass},
-		{"a tool error in each run", newRun(ms, results.ToolError), newRun(ms, results.ToolError), inconclusive},
-		{"the newer run skipped the step that failed", newRun(50 * ms), skipped, fail},
-	} {
-		tt.newer.Started = started.Add(time.Hour)
-		merged, v := Merged([]*results.Run{tt.newer, tt.older})
-		if v.Status != tt.want || !merged.Started.Equal(tt.newer.Started) {
-			t.Errorf("%s: %v for the run of %v, want %v for the newer", tt.name, v.Status, merged.Started, tt.want)
-		}
 	}
 }

@@ -39,10 +39,6 @@ func Incidents(run *results.Run, incidents []results.Incident) (findings []Findi
 		switch in.Kind {
 		case results.OutOfTime: // each threshold reports missing data by itself
 			continue
-		case results.Interrupted:
-			if run.Profile.Soak { // Ctrl-C is a normal end
-				continue
-			}
 		case results.Unresponsive:
 			f.Outcome = Failed
 		case results.Rejected, results.StoreFull:

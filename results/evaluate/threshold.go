@@ -144,14 +144,12 @@ func (c *check) setInconclusive(reason Reason) {
 func (c *check) compare() {
 	t := c.Threshold
 	c.collectValues()
-	// Merged runs may have skipped different steps, so a skipped step can still have readings.
-	skipped := len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped
 	switch {
 	case t.Metric.Is(metrics.Share):
 		c.compareShare()
 	case t.Metric == metrics.WarmupWait:
 		c.compareWarmup()
-	case skipped:
+	case len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped:
 		c.Outcome = Skipped
 	case len(c.Readings) == 0:
 		c.Outcome = NotMeasured

@@ -216,44 +216,18 @@ func formatHeadroom(c *compare.Candidate) string {
 	return formatFactor(c.Headroom.Ratio)
 }
 
-// runOfFinding returns the run that a finding of a candidate is about. A threshold is evaluated on the merged
-// runs. Any other finding belongs to the first run that has it.
-func runOfFinding(c *compare.Candidate, f evaluate.Finding) *results.Run {
-	if f.IsThreshold() {
-		return c.Merged
-	}
-	sameFinding := func(other evaluate.Finding) bool {
-		if other.ID() != f.ID() {
-			return false
-		}
-		if f.Incident == nil {
-			return true
-		}
-		return other.Incident != nil && *other.Incident == *f.Incident
-	}
-	for _, s := range c.Runs {
-		if slices.ContainsFunc(evaluate.Run(s.Run).Findings, sameFinding) {
-			return s.Run
-		}
-	}
-	return c.Merged
-}
-
 // candidateProblem returns why a candidate did not pass; empty if it did.
 func candidateProblem(c *compare.Candidate) string {
 	var reasons []string
 	switch {
 	case c.HasResult() && *c.Verdict == results.Incomplete:
-		reasons = append(reasons, "a run skipped steps or was interrupted")
+		e := explainMissing(c.Missing, c.Worst.Run.Workload)
+		reasons = append(reasons, e.Cause+" Fix: "+uncapitalize(strings.TrimSuffix(e.Fix, ".")))
 	case c.Problem != nil:
 		reasons = append(reasons, describeCandidateFinding(c, *c.Problem))
-	case c.HasResult() && !c.Sustains():
-		reasons = append(reasons, "no threshold was evaluated")
 	}
-	for _, run := range c.Runs {
-		if run.Verdict != nil && *run.Verdict == results.Fail && !c.Fails() {
-			reasons = append(reasons, cmp.Or(run.File, run.ID)+" fails when evaluated alone")
-		}
+	if reasons != nil && len(c.Runs) > 1 {
+		reasons = append(reasons, fmt.Sprintf("the worst of %d runs is %s", len(c.Runs), cmp.Or(c.Worst.File, c.Worst.ID)))
 	}
 	if c.Reason != "" {
 		reason := c.Reason
@@ -267,7 +241,7 @@ func candidateProblem(c *compare.Candidate) string {
 
 // describeCandidateFinding returns a short text on a problem of a candidate, with its cause.
 func describeCandidateFinding(c *compare.Candidate, f evaluate.Finding) string {
-	d := describe(runOfFinding(c, f), f)
+	d := describe(c.Worst.Run, f)
 	if f.AboutDurability() {
 		return d.reasons[0]
 	}

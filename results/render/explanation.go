@@ -30,21 +30,16 @@ func (e explanation) lines() (lines page.Lines) {
 // explain describes the most severe problem of the run, or why the run has no verdict.
 func (r Check) explain() explanation {
 	problems := r.Verdict.Problems()
+	lacking := explainMissing(r.Verdict.Missing, r.Run.Workload)
 	switch {
 	case r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(problems, evaluate.Finding.AboutDurability):
-		return explanation{
-			Cause:  "Skipped: " + strings.Join(r.Run.SkippedSteps(), ", ") + ".",
-			Impact: "The volume may fail a threshold that was not evaluated.",
-			Fix:    "Run all steps, without --probe, --skip or --allow-live.",
-		}
-	case len(problems) == 0 && r.Verdict.Status == results.Inconclusive:
-		return explanation{
-			Cause:  "No threshold was evaluated.",
-			Impact: "Nothing is known about this volume.",
-			Fix:    "Use a profile with thresholds, or add one with --threshold.",
-		}
+		return lacking
 	case len(problems) == 0:
 		return explanation{}
+	}
+	also := r.otherFaults(problems)
+	if r.Verdict.Status == results.Incomplete {
+		also = strings.TrimSpace(also + " " + lacking.Cause + " " + lacking.Fix)
 	}
 	d := describe(r.Run, problems[0])
 	undecided := d.IsThreshold() && !isFault(d.Finding)
@@ -55,7 +50,7 @@ func (r Check) explain() explanation {
 		Cause:  withPeriod(d.summary()),
 		Impact: withPeriod(capitalize(d.impact)),
 		Fix:    withPeriod(capitalize(d.fix)),
-		Also:   r.otherFaults(problems),
+		Also:   also,
 	}
 }
 

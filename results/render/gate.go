@@ -106,9 +106,11 @@ func (c Comparison) describeFailures() string {
 // failureReason returns why a candidate failed. A hang or an I/O error takes precedence over the candidate's
 // worst problem, because the reference may have that problem too.
 func failureReason(c *compare.Candidate) string {
-	for _, f := range c.Findings {
-		if f.IsIncident(results.Stalled, results.VolumeError) {
-			return describe(runOfFinding(c, f), f).titleWithValue()
+	for _, s := range c.Runs {
+		for _, f := range evaluate.Incidents(s.Run, s.Run.Incidents) {
+			if f.IsIncident(results.Stalled, results.VolumeError) {
+				return describe(s.Run, f).titleWithValue()
+			}
 		}
 	}
 	return candidateProblem(c)

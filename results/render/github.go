@@ -63,7 +63,8 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 		if status != results.Pass {
 			level = ghError
 		}
-		annotations = slices.Insert(annotations, 0, annotation{level, title, subject + ": " + r.describeVerdict()})
+		message := subject + ": " + r.describeVerdict() + withPrefix(" ", r.explain().Cause)
+		annotations = slices.Insert(annotations, 0, annotation{level, title, message})
 	}
 	if r.Run.Baseline != nil {
 		annotations = append(annotations, annotation{ghNotice, title, subject + ": " + r.describeBaseline()})

@@ -44,7 +44,8 @@ func (r Check) writeJUnit(w io.Writer, o Options) error {
 	failsWithoutCase := status > results.Warn && suites.Failures+suites.Errors == 0
 	if failsWithoutCase || status == results.Incomplete {
 		suite := r.newJUnitSuite("run")
-		suite.AddTestcase(junitStatusCase(class, "all thresholds were evaluated", status, r.describeVerdict(), o))
+		message := r.describeVerdict() + withPrefix(" ", r.explain().Cause)
+		suite.AddTestcase(junitStatusCase(class, "all thresholds were evaluated", status, message, o))
 		addSuite(&suites, suite)
 	}
 	return writeSuites(w, suites)
@@ -178,7 +179,7 @@ func junitCandidateCases(candidate *compare.Candidate, o Options) []junit.Testca
 	class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
 	cases := []junit.Testcase{junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o)}
 	for _, f := range candidate.Findings {
-		check := Check{Run: runOfFinding(candidate, f)}
+		check := Check{Run: candidate.Worst.Run}
 		cases = append(cases, check.junitCase(class, f, o))
 	}
 	return cases

@@ -116,6 +116,8 @@ func (r Plan) describeCapacity() string {
 			formatRate(c.Contradiction[0].Rate), formatRate(c.Contradiction[1].Rate))
 	case r.Run.HasIncident(results.Interrupted):
 		return "No load is recommended, because the run was interrupted."
+	case r.Verdict.Missing.InEveryRun():
+		return "No load is recommended. " + explainMissing(r.Verdict.Missing, r.Run.Workload).Cause
 	case c.Recommended == nil && r.plan.Unfinished:
 		return "No load is recommended, because the search ended early: see the notes."
 	case c.Recommended == nil:

@@ -14,6 +14,7 @@ import (
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results/capacity"
+	"storebench/results/evaluate"
 )
 
 // Requirements is the report of what a workload needs from a volume. It is calculated, not measured. Its
@@ -25,6 +26,8 @@ type Requirements struct {
 	capacity.Order
 	// Warning is set if the streams outgrow the server's max_file_store.
 	Warning string `json:"warning,omitempty"`
+	// Incomplete is set if the order may be too small, and names the reason and the fix; see evaluate.Missing.
+	Incomplete string `json:"incomplete,omitempty"`
 	// Assumptions are those that decide the order, each with the way to change it.
 	Assumptions []string `json:"assumptions"`
 	Notes       []string `json:"notes"`
@@ -44,6 +47,10 @@ func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes
 	}
 	if note := unlimitedGrowthNote(w); note != "" {
 		r.Warning = withPeriod(capitalize(note))
+	}
+	if m := evaluate.MissingFor(w, thresholds); m.Any() {
+		e := explainMissing(m, w)
+		r.Incomplete = "This order may be too small. " + e.Cause + " " + e.Fix
 	}
 	r.Assumptions = orderAssumptions(w, thresholds)
 	r.Notes = unique(slices.Concat(r.modelNotes(), modelAssumptions(w), notes, []string{
@@ -68,9 +75,6 @@ func (r Requirements) modelNotes() (notes []string) {
 	}
 	if r.Demand.RandomReads > 0 {
 		notes = append(notes, "each stream loads one block at a time, so it may not reach the throughput of a fast volume")
-	}
-	if names := r.Workload.NotCovered(); names != nil {
-		notes = append(notes, "settings that the demand does not cover: "+strings.Join(names, ", "))
 	}
 	if r.Workload.SerialFsyncs() > 0 {
 		notes = append(notes, "each stream waits for one fsync at a time, so more IOPS do not make up for a higher "+
@@ -149,6 +153,7 @@ func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.na
 func (r Requirements) page(*chartSet) page.Page {
 	p := page.Page{Command: "plan"}
 	p.Lines.Add("REQUIRED", r.headline())
+	p.Lines.Add("INCOMPLETE", r.Incomplete)
 	p.Lines.Add("Warning", r.Warning)
 	for i, assumption := range r.Assumptions {
 		line := page.Line{Value: withPeriod(capitalize(assumption))}

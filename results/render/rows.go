@@ -115,11 +115,6 @@ func (r Check) ruleRows() (rows []resultRow) {
 	if b := r.Run.Baseline; b != nil && b.Status == results.Pass {
 		rows = append(rows, r.baselineRow(evaluate.Passed))
 	}
-	if len(thresholds) == 0 && r.Verdict.Status == results.Inconclusive && !r.Verdict.Has(evaluate.RulePlatform) {
-		rows = append(rows, resultRow{
-			outcome: evaluate.Inconclusive, title: "thresholds evaluated", result: "0", threshold: "> 0",
-		})
-	}
 	return rows
 }
 

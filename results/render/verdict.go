@@ -28,7 +28,7 @@ func (r Check) describeVerdict() string {
 	case v.Has(evaluate.RulePlatform) && v.Status != results.Fail:
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
 	case v.Status == results.Incomplete:
-		return "Nothing failed, but steps were skipped: the volume is not qualified."
+		return "Nothing failed, but evidence is missing: the " + target + " is not qualified."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
@@ -43,8 +43,6 @@ func (r Check) describeVerdict() string {
 		return "This run does not show whether the " + target + " sustains the workload."
 	case slices.ContainsFunc(v.Findings, evaluate.Finding.AboutDurability):
 		return "This volume fails no threshold, but may not be safe for JetStream."
-	case !r.ranWorkload():
-		return "This volume fails no threshold of the profile, which does not run the workload."
 	case v.Status == results.Warn:
 		return r.describeWarning()
 	case !r.Run.ChecksCluster() && profiles.Screening(r.Run.Profile.Duration):
@@ -124,12 +122,10 @@ func describeColdStart(f evaluate.Finding) string {
 }
 
 // describePromise returns what the verdict claims about real servers, to follow "Expect". It returns ""
-// unless the workload and its failover ran on a safe volume, with exit code 0.
+// unless the run checked a safe volume, with exit code 0.
 func (r Check) describePromise() string {
-	ranLoad := hasStep(r.Run, metrics.Backlog)
-	ranFailover := hasStep(r.Run, metrics.WriteFullStateSync)
 	unsafe := slices.ContainsFunc(r.Verdict.Findings, evaluate.Finding.AboutDurability)
-	if r.Verdict.Status > results.Warn || !ranLoad || !ranFailover || unsafe {
+	if r.Verdict.Status > results.Warn || r.Run.ChecksCluster() || unsafe {
 		return ""
 	}
 	promise := results.PassPromise

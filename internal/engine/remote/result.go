@@ -16,43 +16,6 @@ import (
 	"storebench/results/measure"
 )
 
-// builtinThresholds fail a cluster by the steady-state criterion of docs/validation.md, and warn of a server
-// that would be a poor leader.
-var builtinThresholds = []struct {
-	level             profiles.Level
-	text, why, source string
-}{
-	{
-		profiles.LevelFail, "failed_publishes <= 0", "Publishers get errors, or no ack within 5 s.",
-		"That is the default timeout of JetStream clients.",
-	},
-	{
-		profiles.LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts.",
-		"nats-server warns at 2 s (readLoopReport in client.go).",
-	},
-	{
-		profiles.LevelFail, "get.max < 2s", "Gets fail, or stall for seconds and risk client timeouts.",
-		"This is the threshold of a publish ack. Clients time out after 5 s.",
-	},
-	{
-		profiles.LevelFail, "leaders_lost <= 0",
-		"Streams lose their leader under normal load, and reject publishes until a new one is elected.", "",
-	},
-	{
-		profiles.LevelFail, "undelivered_percent <= 2", "Consumers fall behind the publishers.",
-		"This is the share of the deliveries that were still missing 2 s after the load.",
-	},
-	{
-		profiles.LevelWarn, "server_silence < 4s", "Streams have no spare replica while a server is unavailable.",
-		"After 4 s its groups elect new leaders (minElectionTimeout in raft.go).",
-	},
-	{
-		profiles.LevelWarn, "fsync_delay.p50 < 100ms",
-		"Elections, snapshots and periodic syncs are slow on this server.",
-		"With 40 ms flushes, the consumers of a real cluster took 20 s to fail over.",
-	},
-}
-
 // The steps of a run. All of them cover the same time.
 const (
 	stepWorkload = "workload" // publishes and deliveries
@@ -76,19 +39,7 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 			Steps: describeSteps(w, duration),
 		},
 	}
-	for _, row := range builtinThresholds {
-		t, err := profiles.ParseThreshold(row.text)
-		if err != nil {
-			return nil, err
-		}
-		if t.Metric == metrics.Get && w.GetRate() == 0 {
-			continue
-		}
-		t.Level = row.level
-		t.Why = row.why
-		t.Source = row.source
-		run.Thresholds = append(run.Thresholds, t)
-	}
+	run.Thresholds = profiles.ForCluster(w)
 	addProfileThresholds(run, req.Profile)
 	return run, run.Override(req.Thresholds...)
 }

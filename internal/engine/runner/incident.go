@@ -12,10 +12,11 @@ import (
 	"storebench/results"
 )
 
-// stopOutOfTime stops a step, and records an incident if it had too few rounds. In a soak, one round is enough.
+// stopOutOfTime stops a step, and records an incident if it had too few rounds. For a step that a soak
+// repeats, one round is enough.
 func (r *session) stopOutOfTime(s *step) {
 	s.stopped = true
-	enoughForSoak := r.Soak && s.roundsStarted > 0
+	enoughForSoak := r.Soak && !s.Final && s.roundsStarted > 0
 	if s.roundsStarted < s.Rounds && !enoughForSoak {
 		r.addIncident(results.OutOfTime, s.Name, s.roundsStarted+1,
 			fmt.Errorf("only %d of %d rounds fit in the time limit of %v", s.roundsStarted, s.Rounds, r.TimeLimit))

@@ -161,7 +161,7 @@ func (r *session) roundInput(s *step) roundInput {
 		Cluster:     r.clusterInput(s),
 	}
 	if r.Soak {
-		in.MinSlice = max(time.Nanosecond, r.TimeLimit/soakSlices)
+		in.MinSlice = max(time.Nanosecond, (r.TimeLimit-r.FinalTime)/soakSlices)
 	}
 	return in
 }

@@ -52,6 +52,8 @@ type Runner struct {
 	// after an aborted round: a simulated failover on a volume without burst credit leaves thousands of writes
 	// in flight.
 	Soak bool
+	// FinalTime is the part of TimeLimit that a soak keeps for its Final steps.
+	FinalTime time.Duration
 	// Failed, if set, is called before each round with the recording so far. A certain failure ends the run.
 	// If a step only seems to fail, Failed names it as the suspect, and its remaining rounds run first.
 	Failed func(*results.Recording) (certain bool, suspect string)
@@ -225,16 +227,13 @@ func (r *session) progress(p Progress) {
 	}
 }
 
-// timeLeft estimates the time from the event p until the run ends. A soak lasts until the deadline. Any other
-// run needs the time of its remaining rounds, including the round that p starts.
+// timeLeft estimates the time from the event p until the run ends. A run needs the time of its remaining rounds,
+// including the round that p starts. A soak repeats its rounds until only FinalTime is left.
 func (r *session) timeLeft(p Progress) time.Duration {
 	untilDeadline := max(0, time.Until(r.deadline))
-	if r.Soak {
-		return untilDeadline
-	}
 	var planned time.Duration
 	for _, s := range r.steps {
-		if s.stopped {
+		if s.stopped || r.Soak && !s.Final {
 			continue
 		}
 		rounds := max(0, s.Rounds-s.roundsStarted)
@@ -244,6 +243,9 @@ func (r *session) timeLeft(p Progress) time.Duration {
 		}
 		roundTime := cmp.Or(s.maxRoundTime, s.roundTime()) // as measured, or else as planned
 		planned += time.Duration(rounds) * roundTime
+	}
+	if r.Soak {
+		planned = max(planned, untilDeadline-r.FinalTime)
 	}
 	return min(planned, untilDeadline)
 }

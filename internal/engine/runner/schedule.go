@@ -20,13 +20,26 @@ import (
 // the preceding step biases a result. The first set keeps the given order, which has the simulated failovers
 // last: on a very slow volume their elections leave writes in flight for a long time.
 //
-// A soak continues with further sets for as long as a round fits in the time limit.
+// A soak continues with further sets for as long as a round fits in the time limit, or until its Final
+// steps are due.
 func (r *session) schedule(ctx context.Context) {
-	plannedSets := 0
+	r.runSets(ctx)
 	for _, s := range r.steps {
+		for s.Final && s.roundsStarted < s.Rounds {
+			if !r.round(ctx, s) {
+				break
+			}
+		}
+	}
+}
+
+// runSets runs the rounds of the steps that are not Final.
+func (r *session) runSets(ctx context.Context) {
+	order := slices.DeleteFunc(slices.Clone(r.steps), func(s *step) bool { return s.Final })
+	plannedSets := 0
+	for _, s := range order {
 		plannedSets = max(plannedSets, s.Rounds)
 	}
-	order := slices.Clone(r.steps)
 	traffic := sampling.StartSampler(r.result.Volume.Device.Name)
 	soakContinues := r.Soak
 	for set := 1; set <= plannedSets || soakContinues; set++ {
@@ -46,10 +59,31 @@ func (r *session) schedule(ctx context.Context) {
 				soakContinues = true
 				r.recordTraffic(traffic)
 			}
+			if set > 1 && r.finalStepsDue(s) { // the first set gives every step a round
+				return
+			}
 		}
 		rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
 	r.repeatUndecided(ctx)
+}
+
+// finalStepsDue reports whether the Final steps should follow a round of last: it ran the workload, if any step
+// still does, and another set may not end before FinalTime.
+func (r *session) finalStepsDue(last *step) bool {
+	if r.FinalTime == 0 {
+		return false
+	}
+	var setTime time.Duration
+	for _, s := range r.steps {
+		if s != last && !s.stopped && s.Probe.Info().MeasuresDemand {
+			return false
+		}
+		if s.Rounds >= last.Rounds { // the other steps are in only a few sets
+			setTime += s.maxRoundTime
+		}
+	}
+	return time.Until(r.deadline)-r.FinalTime < setTime
 }
 
 // isDue reports whether s gets a round in the given set, which is when roundsStarted/Rounds is below

@@ -20,6 +20,9 @@ type Step struct {
 	Setup time.Duration
 	// Shrink lets a probes.Fitter adapt to the machine and the volume.
 	Shrink bool
+	// Final makes a soak run the step's rounds only once, back to back and straight after the last round of the
+	// workload, when that has spent the volume's burst credit.
+	Final bool
 }
 
 // IsCanary reports whether s is the canary, which has no rounds of its own. It makes small synced writes

@@ -1,0 +1,88 @@
+package profiles
+
+// This file has the thresholds on which the promise of a verdict rests, whatever the profile.
+
+import (
+	"slices"
+	"sync"
+
+	"storebench/internal/metrics"
+	"storebench/profiles/workload"
+)
+
+var defaultThresholds = sync.OnceValue(func() []Threshold { return embeddedThresholds(Default) })
+
+// ForVolume returns the thresholds of the default profile that decide whether a volume sustains w. Those of the
+// test cluster are among them only if messages wait for fsyncs: otherwise the other steps predict its result.
+func ForVolume(w workload.Workload) []Threshold {
+	return slices.DeleteFunc(slices.Clone(defaultThresholds()), func(t Threshold) bool {
+		if t.Metric == metrics.PublishAck || t.Metric == metrics.LeadersLost {
+			return !t.When.Holds(w) || !w.WaitsForFsync()
+		}
+		return !t.When.Holds(w)
+	})
+}
+
+// clusterThresholds fail a cluster by the steady-state criterion of docs/validation.md, and warn of a server
+// that would be a poor leader.
+var clusterThresholds = []struct {
+	level             Level
+	text, why, source string
+}{
+	{
+		LevelFail, "failed_publishes <= 0", "Publishers get errors, or no ack within 5 s.",
+		"That is the default timeout of JetStream clients.",
+	},
+	{
+		LevelFail, "publish_ack.max < 2s", "Publishes fail, or stall for seconds and risk client timeouts.",
+		"nats-server warns at 2 s (readLoopReport in client.go).",
+	},
+	{
+		LevelFail, "get.max < 2s", "Gets fail, or stall for seconds and risk client timeouts.",
+		"This is the threshold of a publish ack. Clients time out after 5 s.",
+	},
+	{
+		LevelFail, "leaders_lost <= 0",
+		"Streams lose their leader under normal load, and reject publishes until a new one is elected.", "",
+	},
+	{
+		LevelFail, "undelivered_percent <= 2", "Consumers fall behind the publishers.",
+		"This is the share of the deliveries that were still missing 2 s after the load.",
+	},
+	{
+		LevelWarn, "server_silence < 4s", "Streams have no spare replica while a server is unavailable.",
+		"After 4 s its groups elect new leaders (minElectionTimeout in raft.go).",
+	},
+	{
+		LevelWarn, "fsync_delay.p50 < 100ms",
+		"Elections, snapshots and periodic syncs are slow on this server.",
+		"With 40 ms flushes, the consumers of a real cluster took 20 s to fail over.",
+	},
+}
+
+// ForCluster returns the thresholds that decide whether a running cluster sustains w.
+func ForCluster(w workload.Workload) (thresholds []Threshold) {
+	for _, row := range clusterThresholds {
+		t, _ := ParseThreshold(row.text) // the text is a constant
+		if t.Metric == metrics.Get && w.GetRate() == 0 {
+			continue
+		}
+		t.Level = row.level
+		t.Why = row.why
+		t.Source = row.source
+		thresholds = append(thresholds, t)
+	}
+	return thresholds
+}
+
+// Omitted returns the failure thresholds of builtin for which thresholds has none on the same statistic and in
+// the same direction. Another value is the user's choice; see Loosened.
+func Omitted(thresholds, builtin []Threshold) (omitted []Threshold) {
+	for _, required := range builtin {
+		enforces := func(t Threshold) bool { return t.Level == LevelFail && t.comparableTo(required) }
+		if required.Level == LevelFail && !slices.ContainsFunc(thresholds, enforces) {
+			omitted = append(omitted, required)
+		}
+	}
+	return omitted
+}
