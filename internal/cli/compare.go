@@ -36,8 +36,9 @@ shows the smallest change that the runs can detect. Use three runs per side on a
 noisy volume.
 
 Other arguments are grouped by volume and ranked. A volume is identified by its
-labels (check --label class=gp3), or else by path, device and host. With
---reference, every other volume is tested for changes against that one.
+labels (check --label class=gp3), or else by path, device and host. Its worst
+run decides. With --reference, every other volume is tested for changes against
+that one.
 
 Exit codes: 0 done, 1 tool error or an unreadable file among many, 2 usage or
 nothing to compare. A ranking exits 3 if every candidate fails, and 4 if none

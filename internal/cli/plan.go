@@ -39,7 +39,8 @@ most 22 on a slow volume.
 With --requirements and no DIR, print the IOPS, throughput and space that the
 workload needs, a volume to order from each cloud vendor (-v lists the other
 types), and the restart times on it. Those raise the order only if you bound
-them, as with --threshold 'crash_recovery<1h'. Nothing is measured.
+them, as with --threshold 'crash_recovery<1h'. Nothing is measured. It exits 4
+if the order leaves out the I/O of a setting, such as mirror.
 
 Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
 DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.

@@ -127,7 +127,7 @@ func TestReportRejectsOtherKinds(t *testing.T) {
 		{bench, "--fail-on", "warn"},
 		{bench, "-o", "junit"},
 		{"../../docs/samples/capacity.json.zst", "--histogram"},
-		{"testdata/runs/pass.json.zst", "--threshold", "election.max<1s"},
+		{"testdata/runs/pass.json.zst", "--threshold", "startup<1s"},
 	} {
 		if out, err := executeRoot(t, append([]string{"report"}, args...)...); exitCode(err) != exitUsage || out != "" {
 			t.Errorf("%q: got %v and %q, want a usage error", args, err, out)

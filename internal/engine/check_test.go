@@ -144,6 +144,7 @@ func TestSoakRounds(t *testing.T) {
 		{6 * time.Hour, 360, 45 * time.Second},
 		{12 * time.Hour, 360, 90 * time.Second},
 		{6 * time.Minute, 30, 9 * time.Second},
+		{time.Minute, 5, 9 * time.Second},
 	} {
 		req := newRequest(t, "soak")
 		req.Duration = tt.duration
@@ -151,7 +152,10 @@ func TestSoakRounds(t *testing.T) {
 		if s := stepNamed(t, c.Steps, "workload"); s.Rounds != tt.rounds || s.Duration != tt.each {
 			t.Errorf("%v: %d rounds of %v, want %d of %v", tt.duration, s.Rounds, s.Duration, tt.rounds, tt.each)
 		}
-		if !c.Runner.Soak || c.Runner.TimeLimit != time.Duration(c.Run.Profile.Duration) {
+		if s := stepNamed(t, c.Steps, "write-iops"); !s.Final || s.Rounds != 5 {
+			t.Errorf("%v: %+v, want 5 final rounds", tt.duration, s)
+		}
+		if !c.Runner.Soak || c.Runner.TimeLimit-c.Runner.FinalTime != time.Duration(c.Run.Profile.Duration) {
 			t.Errorf("%v: soak %v, time limit %v", tt.duration, c.Runner.Soak, c.Runner.TimeLimit)
 		}
 	}

@@ -194,7 +194,7 @@ func (v fakeVolume) round(s runner.Step) measure.Round {
 	if v.change != nil {
 		v.change(s, values)
 	}
-	round := measure.NewRound(time.Now(), time.Second, v.system)
+	round := measure.NewRound(time.Now(), max(time.Second, s.Duration), v.system)
 	round.Step = s.Name
 	for _, m := range s.Probe.Info().Metrics {
 		x, known := values[m]

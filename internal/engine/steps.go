@@ -53,8 +53,8 @@ var stepKinds = []stepKind{
 	{
 		name: "write-iops", probe: func(Request) probes.Probe { return &probes.WriteIOPS{} },
 		full: rounds{5, 400 * ms, 150 * ms}, quick: rounds{3, 400 * ms, 150 * ms},
-		// The longer warm-up spends the burst credit that accrues between two rounds.
-		soak: rounds{5, 500 * ms, 500 * ms}, final: true,
+		// The longer warm-up spends the burst credit that accrued in the pauses of the workload.
+		soak: rounds{5, time.Second, 2 * time.Second}, final: true,
 	},
 	{
 		name: "throughput", probe: func(Request) probes.Probe { return &probes.Throughput{} },
@@ -62,7 +62,7 @@ var stepKinds = []stepKind{
 	},
 	{
 		name: "last-checksum", probe: lastChecksumProbe,
-		full: rounds{1, 3 * time.Second, 0}, soak: rounds{6, time.Second, 0},
+		full: rounds{1, 3 * time.Second, 0}, soak: rounds{6, 3 * time.Second, 0},
 	},
 	{
 		name: "write-full-state", probe: writeFullStateProbe,

@@ -85,7 +85,7 @@ func (c *fakeCluster) Log(_ context.Context, pod string) ([]byte, error) {
 	}
 	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
 	run.ID = pod
-	return render.NewCheck(run).File().EncodeLog()
+	return render.NewCheck(runtest.Complete(run)).File().EncodeLog()
 }
 
 func (c *fakeCluster) Delete(ctx context.Context, job manifest.Job) error {

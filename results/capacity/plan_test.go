@@ -35,15 +35,16 @@ func TestRecordedPlan(t *testing.T) {
 
 // checkAt returns a check of factor times a workload of two groups, which needs 400 of a volume's 1,000 IOPS.
 func checkAt(t *testing.T, factor float64) results.Run {
-	run := runtest.Empty(t, "iops_share < 100%", "throughput_share < 100%")
+	run := runtest.Empty(t, "iops_share < 100%", "throughput_share < 100%", "election.max < 1m")
 	run.Workload = workload.Workload{Streams: []workload.StreamGroup{
 		{Name: "a", Count: 3, Rate: 900, Size: 1 << 10, Replicas: 3},
 		{Name: "b", Count: 1, Rate: 100, Size: 1 << 10, Replicas: 1},
 	}}.Scaled(factor)
 	runtest.AddDemand(run, runtest.Demand{IOPS: 400 * factor, Written: 2e6 * factor})
+	runtest.AddStep(run, "failover", runtest.LatenciesOf(metrics.Election, runtest.Ops(1, time.Millisecond)))
 	runtest.AddScalar(run, metrics.WriteIOPS, 1000)
 	runtest.AddScalar(run, metrics.WriteThroughput, 1e9)
-	return *run
+	return *runtest.Complete(run)
 }
 
 // addElection adds an election of 7 s, during which the CPUs and the device were so busy.

@@ -69,6 +69,7 @@ func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 		for _, text := range []string{"iops_share < 1000%", "throughput_share < 1000%"} {
 			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
+		runtest.Complete(run)
 	}
 }
 
@@ -157,21 +158,6 @@ func TestRankingReportsTies(t *testing.T) {
 	}
 }
 
-func TestCandidateOfSeveralRuns(t *testing.T) {
-	run := func(id string, iops float64) *results.Run { return newRun(t, id, latencies(5, 20), withIOPS(t, iops)) }
-	average := run("b", 3000)
-	c, err := New([]Group{{Runs: sources(run("a", 2000), average, run("c", 4000))}}, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := *c.Candidates[0].Headroom, *evaluate.Run(average).Headroom; got != want {
-		t.Errorf("headroom %v, want %v as in the report of the average run", got, want)
-	}
-	if got := c.Candidates[0].Metrics[metrics.Fsync].Count; got != 15000 {
-		t.Errorf("%d fsyncs, want those of all runs", got)
-	}
-}
-
 func TestByVolume(t *testing.T) {
 	type edits = []func(*results.Run)
 	for _, test := range []struct {
@@ -245,8 +231,8 @@ func TestBaseline(t *testing.T) {
 		{"no data", newRun(t, "b", nil), results.Inconclusive},
 	} {
 		baseline.Apply(test.run)
-		if v := evaluate.Run(test.run); v.Status != test.want || test.run.Baseline.Status != test.want {
-			t.Errorf("%s: verdict %s, want %s; baseline %+v", test.name, v.Status, test.want, test.run.Baseline)
+		if v := evaluate.Run(test.run); v.MeasuredStatus() != test.want || test.run.Baseline.Status != test.want {
+			t.Errorf("%s: verdict %s, want %s; baseline %+v", test.name, v.MeasuredStatus(), test.want, test.run.Baseline)
 		}
 	}
 }

@@ -135,8 +135,8 @@ func TestChangePointInShortRun(t *testing.T) {
 			want = results.Warn
 		}
 		switch v := Run(run); {
-		case v.Status != want:
-			t.Errorf("%s: %v (%s), want %v", tt.name, v.Status, v.Findings[0].Rule, want)
+		case v.MeasuredStatus() != want:
+			t.Errorf("%s: %v (%s), want %v", tt.name, v.MeasuredStatus(), v.Findings[0].Rule, want)
 		case tt.at == 0:
 		case v.Findings[0].Rule != RuleSlowdown || math.Abs(v.Findings[0].Slowdown.At-tt.at) > 1:
 			t.Errorf("%s: %+v, want a slowdown at %v s", tt.name, v.Findings[0].Slowdown, tt.at)

@@ -63,7 +63,7 @@ func TestCorpus(t *testing.T) {
 		{"noop-fsync", fail, inconclusive, ""},
 		{"tmpfs", fail, fail, cause.FileSystem},
 		{"burst-credit", warn, warn, cause.Device},
-		{"soak-burst-credit", warn, warn, cause.Device},
+		{"soak-burst-credit", warn, results.Incomplete, cause.Device}, // it has no capacities
 		{"cpu-quota", pass, pass, ""},
 		{"cpu-contention-iops", warn, warn, cause.CPU},
 		{"reduced-load", fail, inconclusive, ""},
@@ -91,7 +91,7 @@ func TestCorpus(t *testing.T) {
 			for i := range run.Rounds {
 				run.Rounds[i].System.Pressure = nil
 			}
-			if got := Run(run).Status; got != tt.truth && got != inconclusive {
+			if got := Run(run).Status; got != tt.truth && got != tt.want && got != inconclusive {
 				t.Errorf("%v without PSI, want %v or inconclusive", got, tt.truth)
 			}
 		})

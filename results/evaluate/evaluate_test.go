@@ -14,7 +14,7 @@ import (
 	"storebench/results/system"
 )
 
-// TestRun modifies a passing run and checks the verdict.
+// TestRun modifies a run whose only threshold passes, and checks the findings and their status.
 func TestRun(t *testing.T) {
 	type edit = func(*results.Run)
 	incident := func(kind results.IncidentKind) edit {
@@ -71,7 +71,8 @@ func TestRun(t *testing.T) {
 		{"aborted", []edit{incident(results.Aborted)}, inconclusive, []string{"aborted inconclusive", passed}},
 		{"interrupted", []edit{incident(results.Interrupted)}, inconclusive,
 			[]string{"interrupted inconclusive", passed}},
-		{"an interrupted soak", []edit{incident(results.Interrupted), soak}, pass, []string{passed}},
+		{"an interrupted soak", []edit{incident(results.Interrupted), soak}, inconclusive,
+			[]string{"interrupted inconclusive", passed}},
 		{"unknown incident kind", []edit{incident("flood")}, inconclusive, []string{"flood inconclusive", passed}},
 		{"out of time with enough data", []edit{outOfTime}, pass, []string{passed}},
 		{"out of time without data", []edit{outOfTime, noData}, inconclusive, []string{"fsync.p99 not-measured"}},
@@ -82,9 +83,9 @@ func TestRun(t *testing.T) {
 			peers := &system.Volume{Durability: system.Durability{State: system.NotDurable}}
 			run.TestCluster = &results.TestCluster{Peers: peers}
 		}}, pass, []string{passed}},
-		{"no thresholds", []edit{noThresholds}, inconclusive, nil},
+		{"no thresholds", []edit{noThresholds}, pass, nil},
 		{"no thresholds, volume not durable", []edit{noThresholds, notDurable}, fail, []string{"durable failed"}},
-		{"an empty run", []edit{func(run *results.Run) { *run = results.Run{} }}, inconclusive, nil},
+		{"an empty run", []edit{func(run *results.Run) { *run = results.Run{} }}, pass, nil},
 		{"as fast as the baseline", []edit{baseline(pass)}, pass, []string{passed}},
 		{"slower than the baseline", []edit{baseline(fail)}, fail, []string{"baseline failed", passed}},
 		{"maybe slower", []edit{baseline(inconclusive)}, inconclusive, []string{"baseline inconclusive", passed}},
@@ -95,7 +96,7 @@ func TestRun(t *testing.T) {
 		{"a warning without data", []edit{warning, noData}, inconclusive, []string{"fsync.p99 not-measured"}},
 		{"warning caused by CPU contention", []edit{warning, contended, threshold("fsync.max < 2s")}, warn,
 			[]string{"fsync.p99 undecided cpu-contention", "fsync.max passed"}},
-		{"only threshold undecided due to CPU contention", []edit{warning, contended}, inconclusive,
+		{"only threshold undecided due to CPU contention", []edit{warning, contended}, warn,
 			[]string{"fsync.p99 undecided cpu-contention"}},
 
 		{"fail over inconclusive", []edit{slow, incident(results.ToolError)}, fail,
@@ -103,12 +104,11 @@ func TestRun(t *testing.T) {
 		{"inconclusive over warn", []edit{warning, slow, incident(results.ToolError)}, inconclusive,
 			[]string{"tool-error inconclusive", "fsync.p99 warned"}},
 
-		{"the step was skipped", []edit{skippedStep(metrics.DirSync), threshold("dir_sync.p99 < 10ms")},
-			results.Incomplete,
+		{"the step was skipped", []edit{skippedStep(metrics.DirSync), threshold("dir_sync.p99 < 10ms")}, pass,
 			[]string{passed, "dir_sync.p99 skipped"}},
-		{"a step without thresholds was skipped", []edit{skippedStep(metrics.DirSync)}, results.Incomplete,
+		{"a step without thresholds was skipped", []edit{skippedStep(metrics.DirSync)}, pass,
 			[]string{passed}},
-		{"all steps were skipped", []edit{skipAll}, inconclusive, []string{"fsync.p99 skipped"}},
+		{"all steps were skipped", []edit{skipAll}, pass, []string{"fsync.p99 skipped"}},
 		{"the skipped step measures another metric", []edit{noData, skippedStep(metrics.DirSync)}, inconclusive,
 			[]string{"fsync.p99 not-measured"}},
 		{"skipped step does not hide a step without data", []edit{noData, skippedStep(metrics.Fsync)}, inconclusive,
@@ -134,8 +134,11 @@ func TestRun(t *testing.T) {
 			for _, f := range v.Findings {
 				got = append(got, strings.TrimSpace(fmt.Sprint(f.ID(), " ", f.Outcome, " ", f.Reason)))
 			}
-			if v.Status != tt.want || !slices.Equal(got, tt.findings) {
-				t.Errorf("%s with %q, want %s with %q", v.Status, got, tt.want, tt.findings)
+			if v.Status != max(tt.want, results.Incomplete) {
+				t.Errorf("%s with only one step, want at best incomplete", v.Status)
+			}
+			if v.MeasuredStatus() != tt.want || !slices.Equal(got, tt.findings) {
+				t.Errorf("%s with %q, want %s with %q", v.MeasuredStatus(), got, tt.want, tt.findings)
 			}
 		})
 	}

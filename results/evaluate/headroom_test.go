@@ -78,8 +78,8 @@ func TestHeadroom(t *testing.T) {
 		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
 			t.Errorf("%s: %+v, want %g× %s", tt.name, h, tt.ratio, tt.resource)
 		}
-		if v.Status != tt.status {
-			t.Errorf("%s: %v, want %v", tt.name, v.Status, tt.status)
+		if v.MeasuredStatus() != tt.status {
+			t.Errorf("%s: %v, want %v", tt.name, v.MeasuredStatus(), tt.status)
 		}
 	}
 }
@@ -108,8 +108,8 @@ func TestHeadroomOfOtherResources(t *testing.T) {
 func TestHeadroomEndsAtSaturation(t *testing.T) {
 	for iops, want := range map[float64]float64{880: 2, 220: 1} {
 		v := evaluate.Run(capacityRun(t, synced, iops, 500e6, 5000))
-		if v.Status != results.Pass || math.Abs(v.Headroom.Ratio-want) > 0.01 {
-			t.Errorf("%g IOPS: %v with %+v, want a pass with %g×", iops, v.Status, v.Headroom, want)
+		if v.MeasuredStatus() != results.Pass || math.Abs(v.Headroom.Ratio-want) > 0.01 {
+			t.Errorf("%g IOPS: %v with %+v, want a pass with %g×", iops, v.MeasuredStatus(), v.Headroom, want)
 		}
 	}
 }
@@ -272,7 +272,7 @@ func TestStoredAgainstFreeSpace(t *testing.T) {
 	} {
 		run := capacityRun(t, func(w *workload.Workload) { w.Streams[0].Stored = tt.stored }, 3000, 125e6, 0)
 		run.LiveData = tt.liveData
-		if got := evaluate.Run(run).Status; got != tt.want {
+		if got := evaluate.Run(run).MeasuredStatus(); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
 	}
@@ -315,8 +315,8 @@ func TestSharesNeedDemand(t *testing.T) {
 	} {
 		run := capacityRun(t, unchanged, 1e6, 1e10, 0)
 		tt.change(run)
-		if v := evaluate.Run(run); v.Status != results.Inconclusive || v.Headroom != nil {
-			t.Errorf("%s: %v with headroom %+v, want inconclusive without", tt.name, v.Status, v.Headroom)
+		if v := evaluate.Run(run); v.Status <= results.Warn || v.Status == results.Fail || v.Headroom != nil {
+			t.Errorf("%s: %v with headroom %+v, want no verdict and no headroom", tt.name, v.Status, v.Headroom)
 		}
 	}
 }

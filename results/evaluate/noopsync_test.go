@@ -49,8 +49,8 @@ func TestNoopSync(t *testing.T) {
 					got += f.Reason
 				}
 			}
-			if v.Status != tt.want || got != tt.code {
-				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.code)
+			if v.MeasuredStatus() != tt.want || got != tt.code {
+				t.Errorf("verdict %s, %q; want %s, %q", v.MeasuredStatus(), got, tt.want, tt.code)
 			}
 		})
 	}
@@ -82,8 +82,8 @@ func TestSyncsWithoutIO(t *testing.T) {
 			if at := slices.IndexFunc(v.Findings, Finding.AboutDurability); at >= 0 {
 				got = v.Findings[at].Reason
 			}
-			if v.Status != tt.want || got != tt.code {
-				t.Errorf("verdict %s, %q; want %s, %q", v.Status, got, tt.want, tt.code)
+			if v.MeasuredStatus() != tt.want || got != tt.code {
+				t.Errorf("verdict %s, %q; want %s, %q", v.MeasuredStatus(), got, tt.want, tt.code)
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func TestSuppressedSyncs(t *testing.T) {
 		run := syncRun(t, tt.took, 250*time.Microsecond)
 		run.Volume.MountOptions = []string{tt.option}
 		run.Rounds[0].System.Device = &measure.Device{Writes: tt.requests}
-		if got := Run(run).Status; got != tt.want {
+		if got := Run(run).MeasuredStatus(); got != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
 		}
 	}
@@ -125,8 +125,8 @@ func TestConcurrentSyncs(t *testing.T) {
 	} {
 		run := syncRun(t, tt.fsync, 250*time.Microsecond)
 		run.Concurrency, run.Rounds[0].System.DownstreamRequests = tt.concurrency, &tt.requests
-		if v := Run(run); v.Status != tt.want || !v.NoopSyncTested {
-			t.Errorf("%+v: %s, tested %v", tt, v.Status, v.NoopSyncTested)
+		if v := Run(run); v.MeasuredStatus() != tt.want || !v.NoopSyncTested {
+			t.Errorf("%+v: %s, tested %v", tt, v.MeasuredStatus(), v.NoopSyncTested)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func TestNoopSyncBehindWrite(t *testing.T) {
 		run := syncRun(t, 60*time.Microsecond, 30*time.Microsecond)
 		run.Rounds[0].Add(measure.Value(metrics.FsyncCall, tt.call.Seconds()))
 		run.Rounds[0].System.Device = tt.device
-		if got := Run(run).Status; got != tt.want {
+		if got := Run(run).MeasuredStatus(); got != tt.want {
 			t.Errorf("a call of %v, device %v: %s, want %s", tt.call, tt.device, got, tt.want)
 		}
 	}

@@ -208,7 +208,7 @@ func TestBlockWritesKeepPromise(t *testing.T) {
 	} {
 		slow := worsened(healthy, metrics.BlockWrite, latency.Seconds()/longest)
 		for _, run := range []*results.Run{slow, withContention(slow, 0, rand.New(rand.NewPCG(1, 0)))} {
-			if got := Run(run).Status; got < best {
+			if got := Run(run).MeasuredStatus(); got < best {
 				t.Errorf("%v with a block write of %v, want %v or worse", got, latency, best)
 			}
 		}

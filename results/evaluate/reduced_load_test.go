@@ -38,8 +38,8 @@ func TestReducedLoad(t *testing.T) {
 		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, tt.maxWrite))))
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
 		v := evaluate.Run(run)
-		if v.Status != tt.want || v.Status != results.Pass && v.Problems()[0].Reason != tt.reason {
-			t.Errorf("%s: %v with %+v, want %v because of %q", tt.name, v.Status, v.Problems(), tt.want, tt.reason)
+		if v.MeasuredStatus() != tt.want || v.MeasuredStatus() != results.Pass && v.Problems()[0].Reason != tt.reason {
+			t.Errorf("%s: %v with %+v, want %v because of %q", tt.name, v.MeasuredStatus(), v.Problems(), tt.want, tt.reason)
 		}
 	}
 }
@@ -53,8 +53,8 @@ func TestElectionUnderReducedLoad(t *testing.T) {
 		step.Fraction = 0.25
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "election.max < 2s", profiles.LevelWarn))
 		v := evaluate.Run(run)
-		if v.Status != want || v.Status == results.Pass && v.Headroom.Ratio > 1.8 {
-			t.Errorf("%g IOPS: %v with the headroom %+v, want %v", iops, v.Status, v.Headroom, want)
+		if v.MeasuredStatus() != want || v.MeasuredStatus() == results.Pass && v.Headroom.Ratio > 1.8 {
+			t.Errorf("%g IOPS: %v with the headroom %+v, want %v", iops, v.MeasuredStatus(), v.Headroom, want)
 		}
 	}
 }

@@ -33,8 +33,8 @@ func TestDurabilityLimitsVerdict(t *testing.T) {
 		if problems := v.Problems(); len(problems) > 0 {
 			first = problems[0].Rule
 		}
-		if v.Status != tt.want || first != tt.firstProblem {
-			t.Errorf("%s: %v because of %q, want %v because of %q", tt.name, v.Status, first, tt.want, tt.firstProblem)
+		if v.MeasuredStatus() != tt.want || first != tt.firstProblem {
+			t.Errorf("%s: %v because of %q, want %v because of %q", tt.name, v.MeasuredStatus(), first, tt.want, tt.firstProblem)
 		}
 		if v.Durability != run.Volume.Durability.State || v.NoopSyncTested {
 			t.Errorf("%s: durability %+v, no-op fsync tested %v; want that of the volume, untested", tt.name, v.Durability, v.NoopSyncTested)

@@ -95,11 +95,11 @@ func TestRecurringStalls(t *testing.T) {
 		addStalls(run, tt.begins...)
 		v := evaluate.Run(run)
 		if tt.want == nil {
-			if v.Status != results.Pass {
-				t.Errorf("%s: %v, want pass", name, v.Status)
+			if v.MeasuredStatus() != results.Pass {
+				t.Errorf("%s: %v, want pass", name, v.MeasuredStatus())
 			}
-		} else if v.Status != results.Warn || *v.Problems()[0].Stalls != *tt.want {
-			t.Errorf("%s: %v with %+v, want a warning of %+v", name, v.Status, v.Problems(), tt.want)
+		} else if v.MeasuredStatus() != results.Warn || *v.Problems()[0].Stalls != *tt.want {
+			t.Errorf("%s: %v with %+v, want a warning of %+v", name, v.MeasuredStatus(), v.Problems(), tt.want)
 		}
 	}
 }

@@ -125,8 +125,8 @@ func TestOneValueOneBound(t *testing.T) {
 			if tt.observed > 0 && math.Abs(*f.Value/tt.observed-1) > .01 {
 				t.Errorf("observed %v, want %v", *f.Value, tt.observed)
 			}
-			if v.Status != tt.outcome.Status() || (f.Cause != nil) != (tt.outcome == Failed) {
-				t.Errorf("verdict %v with cause %v", v.Status, f.Cause)
+			if v.MeasuredStatus() != tt.outcome.Status() || (f.Cause != nil) != (tt.outcome == Failed) {
+				t.Errorf("verdict %v with cause %v", v.MeasuredStatus(), f.Cause)
 			}
 		})
 	}
@@ -311,7 +311,7 @@ func TestRelativeRateOfReducedLoad(t *testing.T) {
 // The rate of block writes is the workload's own, and says nothing about headroom.
 func TestRateOfOperationsIsNoResource(t *testing.T) {
 	writes := runtest.LatenciesOf(metrics.BlockWrite, runtest.Ops(1000, time.Millisecond))
-	if v := Run(thresholdRun(t, "block_write.rate > 0.9x", one(writes))); v.Status != pass || len(v.Resources) > 0 {
-		t.Errorf("%v with resources %+v, want a pass without any", v.Status, v.Resources)
+	if v := Run(thresholdRun(t, "block_write.rate > 0.9x", one(writes))); v.MeasuredStatus() != pass || len(v.Resources) > 0 {
+		t.Errorf("%v with resources %+v, want a pass without any", v.MeasuredStatus(), v.Resources)
 	}
 }

@@ -61,14 +61,14 @@ func TestComparisonGolden(t *testing.T) {
 	slow := failRun(t)
 	slow.Workload = runtest.Workload()
 	ranking := newComparison(t, compare.Options{},
-		group("<b>*slow*</b>\x1b[31m", slow), group("gp3", passRun(t), passRun(t)),
-		group("io2", warnRun(t)), group("local-path", partialRun(t)),
+		group("<b>*slow*</b>\x1b[31m", slow), group("gp3", complete(passRun(t)), complete(passRun(t))),
+		group("io2", complete(warnRun(t))), group("local-path", complete(partialRun(t))),
 		compare.Group{Name: "nfs", Reason: "exceeded quota", Fix: "request less with --size"})
 	ranking.Hints = []compare.Hint{{Purpose: "For details", Command: "storebench compare -v runs"}}
 
 	slower := scaledRun(t, 3)
 	slower.Volume.FileSystem = "xfs"
-	regression := newComparison(t, regressionGate, group("base", scaledRun(t, 1)), group("new", slower))
+	regression := newComparison(t, regressionGate, group("base", complete(scaledRun(t, 1))), group("new", complete(slower)))
 
 	for name, c := range map[string]Comparison{"ranking": ranking, "regression": regression} {
 		for _, formatName := range ComparisonFormats {
@@ -100,8 +100,8 @@ func TestConclusion(t *testing.T) {
 	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (1.13× headroom":                   newComparison(t, compare.Options{}, group("a", measured)),
-		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", passRun(t))),
+		"a sustains the workload (1.13× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
+		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", complete(passRun(t)))),
 		"No candidate sustains":                                     newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                          newComparison(t, compare.Options{}, none),
 		"No recommendation":                                         newComparison(t, compare.Options{}, base, group("a", other)),
@@ -117,15 +117,14 @@ func TestConclusion(t *testing.T) {
 	}
 }
 
-// A failed run must be reported even if the candidate's merged runs pass.
 func TestCandidateProblemNamesFailedRun(t *testing.T) {
 	g := group("a", scaledRun(t, 1), scaledRun(t, 9), scaledRun(t, 1), scaledRun(t, 1), scaledRun(t, 1))
 	for _, s := range g.Runs {
 		failUnless(t, s.Run, "fsync.p50 < 2ms", "")
 	}
 	c := newComparison(t, compare.Options{}, g)
-	if got := candidateProblem(c.Candidates[0]); c.Candidates[0].Fails() || !strings.Contains(got, "a-1 fails when evaluated alone") {
-		t.Errorf("verdict = %s, problem = %q; want no failure, and a problem that names a-1", c.Candidates[0].Verdict, got)
+	if got := candidateProblem(c.Candidates[0]); !c.Candidates[0].Fails() || !strings.Contains(got, "the worst of 5 runs is a-1") {
+		t.Errorf("verdict = %s, problem = %q; want a failure, and a problem that names a-1", c.Candidates[0].Verdict, got)
 	}
 }
 
@@ -166,7 +165,7 @@ func TestFormatNoise(t *testing.T) {
 }
 
 func TestGateNamesAndMarksFailure(t *testing.T) {
-	c := newComparison(t, regressionGate, group("base", passRun(t)), group("new", hungRun(t)))
+	c := newComparison(t, regressionGate, group("base", complete(passRun(t))), group("new", hungRun(t)))
 	checkContains(t, c.conclusion(), "Failure in new (I/O hang)")
 	table := c.changeTable()
 	checkContains(t, fmt.Sprint(table.Rows), "[verdict PASS FAIL - - fail]")

@@ -9,13 +9,15 @@ import (
 
 // A report evaluates a run once, and writes it in any of its formats.
 func Example() {
-	if err := NewCheck(&results.Run{}).Write(os.Stdout, "brief", Options{}); err != nil {
+	run := &results.Run{}
+	run.Incidents = []results.Incident{{Kind: results.Interrupted, Detail: "Ctrl-C"}}
+	if err := NewCheck(run).Write(os.Stdout, "brief", Options{}); err != nil {
 		fmt.Println(err)
 	}
 	// Output:
 	// INCONCLUSIVE  This run does not show whether the volume sustains the workload.
-	//               Thresholds: 1 inconclusive (0 s).
-	// Cause   No threshold was evaluated.
-	// Impact  Nothing is known about this volume.
-	// Fix     Use a profile with thresholds, or add one with --threshold.
+	//               Thresholds: 1 inconclusive (0 s, interrupted).
+	// Cause   The run was interrupted. After 0 s: Ctrl-C.
+	// Impact  The results are partial.
+	// Fix     Rerun and let it finish.
 }

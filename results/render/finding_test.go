@@ -186,7 +186,7 @@ func TestSlowStartup(t *testing.T) {
 		100:  {"(disk-bound)", "failureThreshold to at least 240", "duplicate_window", "more read throughput"},
 		1100: {"(CPU-bound)", "CPU speed", "1,100 s (18 min)", "a faster volume is not enough"},
 	} {
-		run := passRun(t)
+		run := complete(passRun(t))
 		addStartup(t, run, 1200, cached)
 		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want...)
 	}
@@ -208,7 +208,7 @@ func TestFullScan(t *testing.T) {
 }
 
 func TestSlowReadsGetAFixForReads(t *testing.T) {
-	run := passRun(t)
+	run := complete(passRun(t))
 	round := runtest.Round(latency(metrics.Get, 0, 900*ms, 2000*ms, 200))
 	round.System = slowDevice()
 	runtest.AddStep(run, "gets", round)

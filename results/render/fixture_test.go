@@ -30,20 +30,20 @@ type fixture struct {
 
 // fixtures together cover everything that a report can show.
 var fixtures = []fixture{
-	checkFixture("pass", results.Pass, passRun),
+	checkFixture("pass", results.Pass, completed(passRun)),
 	checkFixture("fail", results.Fail, failRun),
 	checkFixture("hung", results.Fail, hungRun),
-	checkFixture("warn", results.Warn, warnRun),
+	checkFixture("warn", results.Warn, completed(warnRun)),
 	checkFixture("inconclusive", results.Inconclusive, inconclusiveRun),
-	checkFixture("partial", results.Incomplete, partialRun),
-	checkFixture("cluster", results.Pass, clusterRun),
+	checkFixture("partial", results.Incomplete, completed(partialRun)),
+	checkFixture("cluster", results.Pass, completed(clusterRun)),
 	checkFixture("running-cluster", results.Fail, runningClusterRun),
-	checkFixture("workload", results.Pass, workloadRun),
+	checkFixture("workload", results.Pass, completed(workloadRun)),
 	checkFixture("groups", results.Fail, groupsRun),
 	checkFixture("catchup", results.Fail, catchupRun),
 	checkFixture("baseline", results.Fail, baselineRun),
-	checkFixture("soak", results.Warn, soakRun),
-	checkFixture("empty", results.Inconclusive, func(testing.TB) *results.Run { return &results.Run{} }),
+	checkFixture("soak", results.Warn, completed(soakRun)),
+	checkFixture("empty", results.Incomplete, func(testing.TB) *results.Run { return &results.Run{} }),
 	checkFixture("malformed", results.Inconclusive, malformedRun),
 	{"plan", results.Pass, func(t testing.TB) results.File { return results.File{Plan: planRun(t)} }},
 	{name: "bench", make: func(t testing.TB) results.File { return results.File{Bench: matrixRun(t)} }},
@@ -54,6 +54,13 @@ var fixtures = []fixture{
 
 func checkFixture(name string, want results.Status, run func(testing.TB) *results.Run) fixture {
 	return fixture{name, want, func(t testing.TB) results.File { return results.File{Check: run(t)} }}
+}
+
+var complete = runtest.Complete
+
+// completed adds the evidence that exit code 0 needs to a fixture.
+func completed(run func(testing.TB) *results.Run) func(testing.TB) *results.Run {
+	return func(t testing.TB) *results.Run { return runtest.Complete(run(t)) }
 }
 
 // baseRun is a run without steps or thresholds.

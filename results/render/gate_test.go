@@ -21,7 +21,7 @@ func TestGateStatesItsScope(t *testing.T) {
 	withReads := func(rates ...float64) *results.Run {
 		run := scaledRun(t, 1)
 		runtest.AddStep(run, "throughput", runtest.Values(metrics.ReadThroughput, rates...)...)
-		return run
+		return complete(run)
 	}
 	for name, tt := range map[string]struct {
 		rates []float64
@@ -45,7 +45,7 @@ func TestGateStatesItsScope(t *testing.T) {
 			checkMarks(t, check)
 			for _, r := range []Report{check, comparison} {
 				for _, text := range []string{lastParagraph(t, r), output(t, r, "junit")} {
-					checkContains(t, text, "Compared fsync.p50 and read_throughput")
+					checkContains(t, text, "Compared fsync.p50", "read_throughput")
 					if strings.Contains(text, "blind") != tt.blind {
 						t.Errorf("want blind = %v:\n%s", tt.blind, text)
 					}
@@ -60,9 +60,9 @@ func TestGateStatesItsScope(t *testing.T) {
 }
 
 func TestRankingStatesItsScope(t *testing.T) {
-	undecided := passRun(t)
+	undecided := complete(passRun(t))
 	warnUnless(t, undecided, "fsync.p99.999 < 1s", "")
-	c := newComparison(t, compare.Options{}, group("gp3", passRun(t)), group("io2", undecided))
+	c := newComparison(t, compare.Options{}, group("gp3", complete(passRun(t))), group("io2", undecided))
 	checkContains(t, lastParagraph(t, c), "gp3 (1 run) and io2 (1 run) with the thresholds", "Undecided io2: fsync.p99.999")
 	checkContains(t, output(t, c, "junit"), "<system-out><![CDATA[observed ")
 }

@@ -88,8 +88,8 @@ func TestJUnitSuitePerClass(t *testing.T) {
 		return g
 	}
 	c := newComparison(t, compare.Options{},
-		inClass("gp3", group("gp3 a", passRun(t))), inClass("gp3", group("gp3 b", passRun(t))),
-		group("warns", warnRun(t)), group("fails", failRun(t)), group("skips", partialRun(t)),
+		inClass("gp3", group("gp3 a", complete(passRun(t)))), inClass("gp3", group("gp3 b", complete(passRun(t)))),
+		group("warns", complete(warnRun(t))), group("fails", failRun(t)), group("skips", complete(partialRun(t))),
 		compare.Group{Name: "pending", Reason: "exceeded quota"})
 	c.RequireAll()
 	for _, warningsFail := range []bool{false, true} {

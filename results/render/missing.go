@@ -44,7 +44,7 @@ func explainMissing(m evaluate.Missing, w workload.Workload) explanation {
 	}
 	if m.OldReads {
 		add("The check of a running cluster does not run lagging or replaying consumers",
-			"Use storebench check DIR, or delete lag and replay_rate from the profile")
+			"Use storebench check DIR, or delete lag and replay_rate from the profile (see storebench profiles show)")
 	}
 	return explanation{
 		Cause:  strings.Join(causes, " "),

@@ -22,7 +22,11 @@ func planRun(t testing.TB) *results.Plan {
 		if sync == workload.SyncAlways {
 			load *= 4
 		}
+		runtest.AddStep(run, "fsync", rounds(metrics.Fsync, 500*us, 800*us, 100)...)
 		addCapacity(t, run, 500, 125e6, load)
+		if sync != workload.SyncAlways {
+			complete(run)
+		}
 		return results.Trial{Factor: factor, Run: *run}
 	}
 	return &results.Plan{
@@ -77,7 +81,7 @@ func TestPlanHeadline(t *testing.T) {
 // The printed pages have every warning, not only the first.
 func TestPlanListsEveryWarning(t *testing.T) {
 	plan := planRun(t)
-	runtest.AddStep(&plan.Check, "fsync", rounds(metrics.Fsync, 20*ms, 30*ms, 1000)...)
+	setRounds(&plan.Check, "fsync", rounds(metrics.Fsync, 20*ms, 30*ms, 1000)...)
 	warnUnless(t, &plan.Check, "fsync.p50 < 5ms", "Elections are slow.")
 	warnUnless(t, &plan.Check, "fsync.p99 < 10ms", "Elections are slow.")
 	checkContains(t, output(t, NewPlan(plan), "text"),

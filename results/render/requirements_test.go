@@ -48,7 +48,7 @@ func TestRequirementsReport(t *testing.T) {
 }
 
 func TestCheckWarnsOfFileStoreLimit(t *testing.T) {
-	run := workloadRun(t)
+	run := complete(workloadRun(t))
 	run.Workload.Server.MaxFileStore = 1 << 30
 	text := func() string { return strings.Join(strings.Fields(output(t, NewCheck(run), "text")), " ") }
 	checkContains(t, text(), "PASS", "without limits, the streams reach the max_file_store of 1.0 GiB after about 16 min")

@@ -68,7 +68,7 @@ func TestRecordedFilesMatchSchema(t *testing.T) {
 
 func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
-	data := []byte(output(t, NewCheck(passRun(t)), "json"))
+	data := []byte(output(t, NewCheck(complete(passRun(t))), "json"))
 	for name, change := range map[string][2]string{
 		"wrong schema version":       {`"schema": 5`, `"schema": 1`},
 		"threshold without a level":  {`"fail": `, `"source": `},

@@ -57,7 +57,7 @@ func TestExplanation(t *testing.T) {
 			t.Errorf("explain() = %+v, want cause %q and fix %q", got, tt.cause, tt.fix)
 		}
 	}
-	if got := NewCheck(passRun(t)).explain(); got != (explanation{}) {
+	if got := NewCheck(complete(passRun(t))).explain(); got != (explanation{}) {
 		t.Errorf("a pass has the explanation %+v", got)
 	}
 }

@@ -65,14 +65,18 @@ func TestPlanGrowingQueue(t *testing.T) {
 }
 
 const capacityProfile = `name: capacity
-description: only the steps that measure capacity and demand
+description: the least that a verdict needs, with only the IOPS as a limit
 workload:
-  streams: [{count: 1, rate: 1000, size: 1KiB, consumers: [{count: 40}]}]
-duration: 13s
-steps: [write-iops, throughput, workload]
+  streams: [{count: 1, rate: 1000, size: 1KiB, replicas: 1, consumers: [{count: 40}]}]
+duration: 24s
+steps: [canary, fsync, write-iops, throughput, workload, failover]
 thresholds:
   - {fail: iops_share < 100%, why: publishers time out}
   - {fail: throughput_share < 1000%, why: publishers time out}
+  - {fail: backlog < 1h}
+  - {fail: io_stall.max < 1h}
+  - {fail: block_write.max < 1h}
+  - {fail: write_full_state_sync.max < 1h}
 `
 
 // TestPlanOnThrottledVolume: 40 consumers write their state about 400 times per second, on a

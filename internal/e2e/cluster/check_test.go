@@ -66,8 +66,8 @@ func TestInstalledServer(t *testing.T) {
 	if r == nil || r.Server == "" {
 		t.Fatalf("test cluster = %+v, want an installed server", r)
 	}
-	if o.Code == 0 {
-		t.Error("exit code 0 without a meta snapshot")
+	if o.Code == 0 || result.Verdict.MeasuredStatus() <= results.Warn {
+		t.Error("a pass without a meta snapshot")
 	}
 	ackLatencies(t, result)
 }

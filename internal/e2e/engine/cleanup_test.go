@@ -58,7 +58,7 @@ func TestInterruptKeepsMeasurements(t *testing.T) {
 	must(t, run.cmd.Process.Signal(os.Interrupt))
 	expect(t, run.wait().Outcome, 130)
 	r := run.result()
-	if len(r.Rounds) == 0 || !r.HasIncident(results.Interrupted) || r.Verdict.Status == results.Pass {
+	if len(r.Rounds) == 0 || !r.HasIncident(results.Interrupted) || r.Verdict.MeasuredStatus() == results.Pass {
 		t.Errorf("%d rounds were measured, incidents %+v, verdict %v", len(r.Rounds), r.Incidents, r.Verdict.Status)
 	}
 	waitForCleanup(t, dir)

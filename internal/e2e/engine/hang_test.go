@@ -186,7 +186,7 @@ func TestFrozen(t *testing.T) {
 	time.Sleep(2 * time.Second)
 	thaw()
 	in := run.wait().incident(results.SlowOperation)
-	if run.Code == 0 {
+	if run.Code == 0 || clitest.ReadResult(t, run.file).Verdict.MeasuredStatus() <= results.Warn {
 		t.Errorf("the check passed despite %q", in.Detail)
 	}
 }
@@ -203,21 +203,21 @@ func TestOutputOnHungVolume(t *testing.T) {
 	waitForCleanup(t, v.Path())
 }
 
-// Saving waits for a slow volume and times out on a hung one. An unsaved pass exits 1;
-// other verdicts keep their exit code.
+// Saving waits for a slow volume and times out on a hung one. An unsaved pass exits 1.
 func TestOutputOnSlowVolume(t *testing.T) {
 	t.Parallel()
-	run := runCheck(t, clitest.NewVolume(t), "--profile", writeProfile(t, shortFsync))
+	pass, err := filepath.Abs("../../cli/testdata/runs/pass.json.zst")
+	must(t, err)
 	v := volumetest.Block(t, faultfs.BlockConfig{Size: 64 << 20})
 	save := func(file, fault string) clitest.Outcome {
 		faults, err := faultfs.ParseBlockFaults(fault)
 		must(t, err)
 		must(t, v.SetFaults(faults...))
 		defer func() { must(t, v.SetFaults()) }()
-		return clitest.Run(t, "report", run.file, "-o", "json="+file)
+		return clitest.Run(t, "report", pass, "-o", "json="+file)
 	}
 	slow, hung := filepath.Join(v.Path(), "slow.json"), filepath.Join(v.Path(), "hung.json")
-	expect(t, save(slow, "flush 4s"), run.Code, "waiting for "+slow)
-	expect(t, clitest.Run(t, "report", slow), run.Code)
-	expect(t, save(hung, "flush 1m"), max(run.Code, 1), hung+": timed out after 10s; the file was not saved")
+	expect(t, save(slow, "flush 4s"), 0, "waiting for "+slow)
+	expect(t, clitest.Run(t, "report", slow), 0)
+	expect(t, save(hung, "flush 1m"), 1, hung+": timed out after 10s; the file was not saved")
 }

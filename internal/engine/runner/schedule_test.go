@@ -209,3 +209,27 @@ func TestProgressRemaining(t *testing.T) {
 		}
 	}
 }
+
+// loadProbe stands in for the workload.
+type loadProbe struct{ fakeProbe }
+
+func (*loadProbe) Info() probes.Info { return probes.Info{MeasuresDemand: true} }
+
+// Nothing lets a burst credit refill between the workload and the final steps.
+func TestSoakEndsWithFinalSteps(t *testing.T) {
+	steps := []Step{
+		{Name: "iops", Probe: &fakeProbe{}, Rounds: 2, Duration: time.Second, Final: true},
+		{Name: "bytes", Probe: &fakeProbe{}, Rounds: 2, Duration: time.Second, Final: true},
+		{Name: "load", Probe: &loadProbe{}, Rounds: 60, Duration: 45 * time.Second},
+		{Name: "light", Probe: &fakeProbe{}, Rounds: 60, Duration: 10 * time.Second},
+	}
+	want := []string{"load", "iops", "iops", "bytes", "bytes"}
+	for minutes := range 30 {
+		config := Runner{Soak: true, TimeLimit: time.Duration(minutes+4) * time.Minute, FinalTime: 4 * time.Minute}
+		r, rounds := simulate(t, config, steps, nil)
+		end := rounds[slices.Index(rounds, "iops")-1:]
+		if !slices.Equal(end, want) || count(rounds, "load") < minutes || count(rounds, "light") == 0 || r.result.Incidents != nil {
+			t.Errorf("%d minutes: rounds %q, incidents %+v", minutes, rounds, r.result.Incidents)
+		}
+	}
+}

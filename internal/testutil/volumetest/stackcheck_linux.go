@@ -168,7 +168,7 @@ func (s Stack) Verify(r StackResult) error {
 		return errors.New("want no file system finding")
 	case s.Durability == notDurable && (r.Verdict != results.Fail || r.ExitCode != 3):
 		return errors.New("want FAIL, exit 3")
-	case s.Durability == unsupported && r.Verdict == results.Pass:
+	case s.Durability == unsupported && !slices.ContainsFunc(r.findings, evaluate.Finding.IsProblem):
 		return errors.New("want at best WARN")
 	case !namesCause && (s.Durability == notDurable || !tooSlow):
 		return fmt.Errorf("want %q in the cause %q", s.Cause, r.Cause)
