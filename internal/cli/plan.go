@@ -28,8 +28,8 @@ func newPlan() *cobra.Command {
 		Long: `Write a capacity report for the volume of DIR: the recommended load, the limit
 above which check fails, and what to buy for more.
 
-plan checks the workload, and then runs it at other sizes, in steps of about
-25%: its rate, streams, consumers and stored bytes grow together.
+plan checks the workload, and then runs it at other rates, in steps of about
+25%, with the same streams, consumers, keys and limits.
 
 DIR is a writable directory on a Linux volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of

@@ -181,15 +181,21 @@ func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Ste
 // round returns one round of s.
 func (v fakeVolume) round(s runner.Step) measure.Round {
 	w := workloadOf(s)
-	consumers, stored := float64(w.ConsumerCount()), float64(w.Stored())
+	demand := w.Demand()
+	wait := w.Rate() * 1e-9 // seconds
 	values := map[metrics.Metric]float64{
-		metrics.WriteIOPS: v.iops, metrics.WriteThroughput: v.throughput, metrics.PublishRate: 1e6,
+		metrics.WriteIOPS: v.iops, metrics.WriteThroughput: v.throughput, metrics.ReadThroughput: v.throughput,
 		metrics.Fsync: v.fsync, metrics.DirSync: v.fsync, metrics.Backlog: 0, metrics.LeadersLost: 0,
-		metrics.Election:         max(1e-3, (float64(w.StreamCount())+consumers)*v.electionPerAsset),
-		metrics.DemandDeviceIOPS: 1 + 10*consumers, metrics.ReadThroughput: v.throughput,
-		metrics.DemandWriteThroughput: w.Rate() * 1024, metrics.DemandReadThroughput: w.Rate()*1024 + w.RandomReadThroughput(),
-		metrics.DemandRandomReads: w.RandomReadThroughput(), metrics.BlockLoad: v.throughput, metrics.BlockLoadCached: 1e12,
-		metrics.CrashRecovery: stored / 1e9,
+		metrics.PublishRate: 1e6, metrics.BlockLoad: v.throughput, metrics.BlockLoadCached: 1e12,
+		metrics.BlockWrite: wait, metrics.Get: wait, metrics.WriteFullStateSync: wait,
+
+		metrics.Election:              max(1e-3, float64(w.StreamCount()+w.ConsumerCount())*v.electionPerAsset),
+		metrics.StreamUtilization:     w.SerialFsyncs() * v.fsync,
+		metrics.DemandDeviceIOPS:      demand.WriteIOPS,
+		metrics.DemandWriteThroughput: demand.WriteThroughput,
+		metrics.DemandReadThroughput:  demand.ReadThroughput,
+		metrics.DemandRandomReads:     demand.RandomReads,
+		metrics.CrashRecovery:         float64(w.Stored()) / 1e9,
 	}
 	if v.change != nil {
 		v.change(s, values)

@@ -35,7 +35,7 @@ const (
 )
 
 // Plan checks the workload of req, and then runs trials to find the highest load that the volume sustains. A
-// trial is a shortened check of a multiple of the workload. compareSync adds a trial with the other sync mode.
+// trial is a shortened check of the workload at another rate. compareSync adds a trial with the other sync mode.
 // req.Duration is the time of the whole plan. An error means that the check has no result.
 func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, error) {
 	if req.Profile.Soak {
@@ -106,13 +106,17 @@ var endingIncidents = []results.IncidentKind{results.Stalled, results.VolumeErro
 // hasEnded reports whether a trial had one of the endingIncidents. The plan records no other incidents.
 func (p *planner) hasEnded() bool { return len(p.plan.Incidents) > 0 }
 
-// If a check fails or is inconclusive while it uses less than mostlyUnused of the volume, a single
-// disturbance may be the cause. The search then first tries retryLevel, so that it is not kept below the
-// workload.
-const (
-	mostlyUnused = 0.5
-	retryLevel   = 2
-)
+// retryLevel is the first trial after a check that may have been disturbed, so that the search is not kept
+// below the workload.
+const retryLevel = 2
+
+// maybeDisturbed reports whether a check did not pass, although the volume has the capacity for retryLevel.
+// A single disturbance may then be the cause.
+func maybeDisturbed(check capacity.Trial) bool {
+	return check.Status != results.Pass && !slices.ContainsFunc(check.Resources, func(h evaluate.Headroom) bool {
+		return !h.IsTime() && h.Ratio < factorAt(retryLevel)
+	})
+}
 
 // search finds the highest load that passes, and then the highest that passes or warns. trials has the result
 // of the check. It reports false if it had to stop because a trial did not finish.
@@ -131,9 +135,7 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 		return true
 	}
 
-	check := trials[0]
-	maybeDisturbed := check.Status > results.Warn && check.Used < mostlyUnused
-	if maybeDisturbed && topLevel >= retryLevel {
+	if maybeDisturbed(trials[0]) && topLevel >= retryLevel {
 		if !tryLevel(retryLevel) {
 			return false
 		}
@@ -143,7 +145,7 @@ func (p *planner) search(ctx context.Context, trials []capacity.Trial) (finished
 	for _, miss := range []results.Status{results.Warn, results.Inconclusive} {
 		for n := 0; trialsAgree(); n++ {
 			predict := n < predictedTrials
-			level, more := nextLevel(trials, miss, topLevel, predict)
+			level, more := nextLevel(trials, miss, lowestLevel(w.Rate()), topLevel, predict)
 			if !more {
 				break
 			}

@@ -20,6 +20,7 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
+	"storebench/results/render"
 	"storebench/results/system"
 )
 
@@ -38,16 +39,15 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		v, w := largeVolume(), runtest.Workload()
 		g := &w.Streams[0]
 		g.Rate, g.Count, g.Consumers[0].Count = math.Round(draw(100, 2000)), int(draw(2, 10)), int(draw(40, 100))
-		want := []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.Election, evaluate.FreeSpace}[i%4]
+		want := []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, evaluate.FreeSpace}[i%3]
 		switch growth := draw(0.4, 8); want {
 		case metrics.IOPSShare:
-			v.iops = growth * 10 * float64(g.ConsumerCount())
+			g.Rate = float64(g.ConsumerCount()) / 5 // the state writes stay below their cap
+			v.iops = growth * w.Demand().WriteIOPS
 		case metrics.ThroughputShare:
-			v.throughput = growth * g.Rate * 4e3
-		case metrics.Election:
-			v.electionPerAsset = 4 / growth / float64(g.Count+g.ConsumerCount())
+			v.throughput = growth * 10 * w.Demand().WriteThroughput
 		default:
-			g.Stored = units.Size(75 << 30 / growth)
+			g.Config.MaxAge = units.Duration(units.FromSeconds(75 << 30 / growth / g.ByteRate()))
 		}
 		t.Run(fmt.Sprint(i, " ", want), func(t *testing.T) {
 			scaled := func(factor float64) Request {
@@ -111,6 +111,40 @@ func TestPlanLeavesNoRangeUntried(t *testing.T) {
 	}
 }
 
+// If the consumers or the store are too much for a volume, the search ends after a few trials, and the plan has
+// the verdict of its check.
+func TestPlanWithFixedCosts(t *testing.T) {
+	for name, tt := range map[string]struct {
+		iops, electionPerAsset float64
+		stored                 units.Size
+		want                   results.Status
+		maxTrials              int
+		text                   string
+	}{
+		"state writes": {iops: 220, want: results.Fail, maxTrials: 4,
+			text: "Recommended load: 100 msg/s of 1 KiB with 4 streams and 43 consumers."},
+		"elections fail": {iops: 3000, electionPerAsset: 0.1, want: results.Fail, maxTrials: 4,
+			text: "none passed, down to 1 msg/s of 1 KiB with 4 streams and 43 consumers."},
+		"elections warn": {iops: 3000, electionPerAsset: 0.05, want: results.Warn, maxTrials: 6,
+			text: "and 43 consumers. Limit: "},
+		"the store does not fit": {iops: 3000, stored: 1 << 40, want: results.Fail, text: "No load is recommended: "},
+	} {
+		v := gp3Volume()
+		v.iops = tt.iops
+		v.electionPerAsset = tt.electionPerAsset
+		req := newRequest(t, profiles.Default)
+		req.Profile.Workload.Streams[0].Stored = tt.stored
+		plan := v.plan(t, req, false)
+		report := render.NewPlan(plan)
+		var out strings.Builder
+		must(t, report.Write(&out, "text", render.Options{}))
+		text := strings.Join(strings.Fields(out.String()), " ")
+		if report.Verdict.Status != tt.want || len(plan.Trials) > tt.maxTrials || !strings.Contains(text, tt.text) {
+			t.Errorf("%s: want %v with %q after at most %d trials, got:\n%s", name, tt.want, tt.text, tt.maxTrials, &out)
+		}
+	}
+}
+
 // A miss at one load, with a pass well above it, gives no number rather than a low one.
 func TestPlanWithContradictingTrials(t *testing.T) {
 	v := largeVolume()
@@ -131,9 +165,8 @@ func TestPlanWithContradictingTrials(t *testing.T) {
 
 // A check that was disturbed does not keep the trials below its load.
 func TestPlanAfterDisturbedCheck(t *testing.T) {
-	for lacksFailover, want := range map[bool]float64{true: 8000, false: 0} { // inconclusive, and failed
-		v := largeVolume()
-		v.iops = 4000
+	for lacksFailover, want := range map[bool]float64{true: 6300, false: 0} { // inconclusive, and failed
+		v := gp3Volume()
 		v.simulate(t, func(t *testing.T) {
 			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
 				volume := v
@@ -160,7 +193,7 @@ func TestPlanWithinMemoryLimit(t *testing.T) {
 	p := &planner{req: newRequest(t, profiles.Default)}
 	p.plan.Check.Host = system.Host{CPUs: 64, Limits: &system.Limits{Memory: 1 << 30}}
 	p.plan.Check.Volume.AvailableBytes = 1 << 40
-	for factor, want := range map[float64]measure.Resource{2: "", 3: measure.ResourceMemory} {
+	for factor, want := range map[float64]measure.Resource{2: "", 100: measure.ResourceMemory} {
 		if got := p.shortage(p.req.Profile.Workload.Scaled(factor)); got != want {
 			t.Errorf("%v times the workload lacks %q, want %q", factor, got, want)
 		}
@@ -169,7 +202,9 @@ func TestPlanWithinMemoryLimit(t *testing.T) {
 
 func TestPlanBeyondTheMachine(t *testing.T) {
 	v, req := largeVolume(), newRequest(t, profiles.Default)
-	v.cpus, v.iops = 2, 43_100
+	v.cpus = 2
+	far := req.Profile.Workload.Scaled(150).Demand()
+	v.throughput = (far.WriteThroughput + far.ReadThroughput) / 0.3 // at which its share fails
 	plan := v.plan(t, req, false)
 	_, c := capacity.OfPlan(plan)
 	if !c.LimitAtLeast || c.MachineLimit != "CPUs" || c.Recommended == nil {
@@ -183,7 +218,7 @@ func TestPlanBeyondTheMachine(t *testing.T) {
 	}
 
 	// A workload that the machine runs only in part is not among the loads that ran.
-	req.Profile.Workload = req.Profile.Workload.Scaled(20)
+	req.Profile.Workload = req.Profile.Workload.Scaled(70)
 	if _, c := v.capacityOf(t, req); c.Recommended == nil || !c.LimitAtLeast || c.Limit.Factor >= 1 {
 		t.Errorf("capacity %+v, want loads below the workload", c)
 	}
@@ -318,11 +353,10 @@ func TestPlanScalesAllGroups(t *testing.T) {
 		}
 		for i, base := range given.Streams {
 			g := trial.Run.Workload.Streams[i]
-			near := func(got, base int) bool { return math.Abs(float64(got)-float64(base)*trial.Factor) <= 0.5 }
 			sameRate := math.Abs(g.Rate-base.Rate*trial.Factor) <= g.Rate/100
-			sameCounts := near(g.Count, base.Count) && near(g.ConsumerCount(), base.ConsumerCount())
-			if !sameRate || !sameCounts || !near(g.Keys, base.Keys) || g.Name != base.Name || g.Size != base.Size {
-				t.Errorf("%+v is not %g times %+v", g, trial.Factor, base)
+			sameCounts := g.Count == base.Count && g.ConsumerCount() == base.ConsumerCount()
+			if !sameRate || !sameCounts || g.Keys != base.Keys || g.Name != base.Name || g.Size != base.Size {
+				t.Errorf("%+v is not %g times the rate of %+v", g, trial.Factor, base)
 			}
 		}
 	}

@@ -96,20 +96,6 @@ func TestRandomReadFixes(t *testing.T) {
 	}
 }
 
-// A bucket that is cached now has no more headroom than the memory allows.
-func TestRandomReadHeadroom(t *testing.T) {
-	verdictAt := func(factor float64) evaluate.Verdict {
-		req := bucketRequest(t, "1GiB", 40_000, 10)
-		req.Profile.Workload = req.Profile.Workload.Scaled(factor)
-		return evaluate.Run(gp3Volume().check(t, req))
-	}
-	headroom := verdictAt(1).Headroom.Ratio
-	below, above := verdictAt(0.95*headroom).Status, verdictAt(1.05*headroom).Status
-	if below != results.Pass || above != results.Warn {
-		t.Errorf("%s just below a headroom of %g, and %s just above", below, headroom, above)
-	}
-}
-
 func TestResolveMemory(t *testing.T) {
 	machine := system.Host{Memory: 16 << 30}
 	container := system.Host{Memory: 16 << 30, Limits: &system.Limits{Memory: 2 << 30}}

@@ -111,9 +111,10 @@ func TestDemandGrowsWithRate(t *testing.T) {
 
 // The demand does not depend on how the same streams are divided into groups.
 func TestDemandOfSplitGroup(t *testing.T) {
+	whole := StreamGroup{Count: 40, Rate: 1000, Size: 1024, Stored: 2 << 30, Consumers: []ConsumerGroup{{Count: 60}}}
 	half := StreamGroup{Count: 20, Rate: 500, Size: 1024, Stored: 1 << 30, Consumers: []ConsumerGroup{{Count: 30}}}
 	for _, s := range []Server{{}, syncAlways, {Cipher: CipherAES}} {
-		want, got := of(s, half).Scaled(2).Demand(), of(s, half, half).Demand()
+		want, got := of(s, whole).Demand(), of(s, half, half).Demand()
 		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(1e-9, 0)); diff != "" {
 			t.Errorf("%+v (-one group +two groups):\n%s", s, diff)
 		}

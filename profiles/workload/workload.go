@@ -254,49 +254,25 @@ func (w Workload) NotCovered() (names []string) {
 	return slices.Compact(names)
 }
 
-// Scaled returns a copy of w that is grown or shrunk by factor: its rates, streams, consumers, keys and
-// stored bytes. Message and get rates are rounded to three significant digits, and no count falls to 0.
-//
-// A group with serial fsyncs keeps its number of streams. Otherwise, with only a few streams, rounding their
-// number up could lower the rate per stream, and make a higher load easier to sustain.
+// Scaled returns a copy of w with its rates of publishes, gets, erases and replays multiplied by factor. It has
+// the same streams, consumers, keys and limits. A size that follows from the rate, as with max_age, follows it.
 func (w Workload) Scaled(factor float64) Workload {
 	w = w.Clone()
 	if factor == 1 {
 		return w
 	}
-	const rateDigits = 3
+	const digits = 12 // drops the error of the multiplication, as in 110.00000000000001
+	scale := func(rate float64) float64 { return units.RoundSignificant(rate*factor, digits) }
 	for i := range w.Streams {
 		g := &w.Streams[i]
-		g.Rate = units.RoundSignificant(g.Rate*factor, rateDigits)
-		g.EraseRate = min(g.Rate, g.EraseRate*factor)
-		g.GetRate = units.RoundSignificant(g.GetRate*factor, rateDigits)
-		g.Keys = scaleCount(g.EffectiveKeys(), factor)
-		keepsStreamCount := w.Only(g.Name).SerialFsyncs() != 0
-		if !keepsStreamCount {
-			g.Count = scaleCount(g.Count, factor)
-		}
+		g.Rate = scale(g.Rate)
+		g.GetRate = scale(g.GetRate)
+		g.EraseRate = scale(g.EraseRate)
 		for j := range g.Consumers {
-			c := &g.Consumers[j]
-			c.Count = scaleCount(c.Count, factor)
-			c.Fanout = min(c.Fanout, float64(c.Count))
-			c.ReplayRate *= factor
-		}
-		// A size that is set stays at least one message.
-		if g.WorkingSet > 0 {
-			g.WorkingSet = max(g.Size, units.Size(float64(g.WorkingSet)*factor))
-		}
-		if g.Stored > 0 {
-			g.Stored = max(g.Size, units.Size(float64(g.Stored)*factor))
+			g.Consumers[j].ReplayRate = scale(g.Consumers[j].ReplayRate)
 		}
 	}
 	return w
-}
-
-// scaleCount returns count × factor, rounded. A positive count stays at least 1.
-func scaleCount(count int, factor float64) int {
-	lowest := min(count, 1)
-	scaled := int(math.Round(float64(count) * factor))
-	return max(lowest, scaled)
 }
 
 // Replicated reports whether the streams have replicas, and thus Raft groups.

@@ -106,20 +106,19 @@ func TestNormalize(t *testing.T) {
 }
 
 func TestScaled(t *testing.T) {
-	w := mixed()
-	if got := w.Scaled(1); !cmp.Equal(got, w) {
-		t.Errorf("Scaled(1) = %+v, want %+v", got, w)
+	at := func(rate float64) Workload {
+		return Workload{Streams: []StreamGroup{{
+			Count: 3, Rate: rate, GetRate: 2 * rate, EraseRate: rate, Keys: 70, Stored: 1 << 30, WorkingSet: 1 << 20,
+			Consumers: []ConsumerGroup{{Count: 50, Fanout: 2, ReplayRate: 4 * rate}},
+		}}}
 	}
-	double := w.Scaled(2)
-	if double.Rate() != 10220 || double.StreamCount() != 12 || double.ConsumerCount() != 40 ||
-		double.Stored() != 20<<20 || double.Streams[2].Keys != 2*w.Streams[2].EffectiveKeys() {
-		t.Errorf("Scaled(2) = %+v", double)
+	w := at(100)
+	for factor, rate := range map[float64]float64{1: 100, 1.1: 110, 12.34: 1234, 0.001: 0.1} {
+		if diff := cmp.Diff(at(rate), w.Scaled(factor)); diff != "" {
+			t.Errorf("Scaled(%v) (-want +got):\n%s", factor, diff)
+		}
 	}
-	tiny := w.Scaled(1e-6)
-	if invalid := tiny.Validate(); len(invalid) > 0 || tiny.StreamCount() != 3 || tiny.ConsumerCount() != 4 {
-		t.Errorf("Scaled(1e-6) = %+v with the errors %v, want one stream and consumer per group", tiny, invalid)
-	}
-	if diff := cmp.Diff(mixed(), w); diff != "" {
+	if diff := cmp.Diff(at(100), w); diff != "" {
 		t.Errorf("the original changed:\n%s", diff)
 	}
 }
@@ -131,16 +130,6 @@ func TestSetKind(t *testing.T) {
 		watches, hasKeys := g.Consumers[0].Config == Watcher(), g.EffectiveKeys() == DefaultKeys
 		if g.Config.Kind() != kind || watches != (kind == KindKV) || hasKeys != (kind == KindKV) {
 			t.Errorf("SetKind(%s) made %+v", kind, g)
-		}
-	}
-}
-
-// The rate of a stream that waits for each fsync rises with the load.
-func TestScaledKeepsSerialStreams(t *testing.T) {
-	w := Workload{Server: Server{SyncInterval: SyncAlways}, Streams: []StreamGroup{{Count: 1, Rate: 100, Size: 1, Replicas: 1}}}
-	for _, factor := range []float64{0.5, 1.25, 1.6, 2} {
-		if got := w.Scaled(factor).SerialFsyncs(); got != 100*factor {
-			t.Errorf("%v fsync/s per stream at %v×", got, factor)
 		}
 	}
 }

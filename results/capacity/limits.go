@@ -2,7 +2,6 @@ package capacity
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"storebench/internal/units"
@@ -75,14 +74,14 @@ func contradiction(ascending []Trial) []Load {
 	return nil
 }
 
-// estimateLimit returns the msg/s at which the volume would fail. Each trial gives an estimate: its rate
-// divided by the fraction of the volume that it used (Trial.Used). The result is their median, but no more
-// than a rate that failed and no less than c.Limit. It is 0 if no trial measured its use.
+// estimateLimit returns the msg/s at which the volume would fail. Each trial gives an estimate; see
+// Trial.Growth. The result is their median, but no more than a rate that failed and no less than c.Limit. It is
+// 0 if no trial has an estimate.
 func (c *Capacity) estimateLimit() float64 {
 	var rates []float64
 	for _, t := range c.Trials {
-		if t.Used > 0 && !math.IsInf(t.Used, 0) {
-			rates = append(rates, t.Rate/t.Used)
+		if growth := t.Growth(results.Fail); growth > 0 {
+			rates = append(rates, t.Rate*growth)
 		}
 	}
 	if rates == nil {

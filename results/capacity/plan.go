@@ -9,7 +9,7 @@ import (
 	"storebench/results/measure"
 )
 
-// Capacity is how far a workload can grow on a volume. Every Load in it was run.
+// Capacity is how far the rate of a workload can grow on a volume. Every Load in it was run.
 type Capacity struct {
 	// Recommended is the highest load that passed, below any that did not. It is nil if there is none, if
 	// Blocker or Contradiction is set, or if the search ended before it had tried the next higher load.
@@ -19,7 +19,7 @@ type Capacity struct {
 	Limit        *Load `json:"limit"`
 	LimitAtLeast bool  `json:"limit_at_least"`
 	// MachineLimit is the resource of the machine that ran out before the volume failed, if one did.
-	// EstimatedLimit is then the volume's limit in msg/s, extrapolated from the shares that the trials used.
+	// EstimatedLimit is then the volume's limit in msg/s, extrapolated from the trials.
 	MachineLimit   measure.Resource `json:"machine_limit,omitempty"`
 	EstimatedLimit float64          `json:"estimated_limit,omitempty"`
 
@@ -34,7 +34,7 @@ type Capacity struct {
 }
 
 // OfPlan returns the verdict of a plan and the capacity that its trials show. The verdict is that of the
-// plan's check, made worse by an incident in a trial, and at best inconclusive if no load can be recommended.
+// plan's check, made worse by an incident in a trial, and at best inconclusive if the search has no result.
 func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	check := &plan.Check
 	v := evaluate.Run(check)
@@ -60,7 +60,8 @@ func OfPlan(plan *results.Plan) (evaluate.Verdict, *Capacity) {
 	if plan.OtherSync != nil {
 		c.SyncModes = []Trial{checkTrial, OfTrial(*plan.OtherSync)}
 	}
-	if c.Recommended == nil && v.Status <= results.Warn {
+	// A limit without a recommended load is a result too: many consumers or a large store warn at any rate.
+	if c.Limit == nil && v.Status <= results.Warn {
 		v.Status = results.Inconclusive
 		noLoad := evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive}
 		v.Findings = append(v.Findings, noLoad)
@@ -100,7 +101,8 @@ func findBlocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 		unsafe := f.AboutDurability() && v.Durability.AtRisk()
 		// A stall without an overload is the volume's own. A short trial could miss it, and pass by chance.
 		stallsByItself := f.Metric() == metrics.IOStall && !overloaded
-		atAnyLoad := stallsByItself || !dependsOnLoad(run, f)
+		neverFits := f.Rule == evaluate.RuleSpace && !f.IsShortage(v.Resources)
+		atAnyLoad := stallsByItself || neverFits || !evaluate.DependsOnLoad(run, f)
 		failsAtAnyLoad := f.Outcome == evaluate.Failed && atAnyLoad
 		if unsafe || failsAtAnyLoad {
 			return &f

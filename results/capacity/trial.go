@@ -1,21 +1,19 @@
 package capacity
 
 import (
-	"cmp"
 	"slices"
 
 	"storebench/internal/metrics"
 	"storebench/internal/units"
-	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
 )
 
-// Load is the size of a workload that has grown or shrunk as a whole.
+// Load is a plan's workload at another rate, with the same streams and consumers.
 type Load struct {
-	Factor    float64    `json:"factor"` // of the plan's workload
+	Factor    float64    `json:"factor"` // on the rates; see workload.Workload.Scaled
 	Rate      float64    `json:"messages_per_second"`
 	Streams   int        `json:"streams"`
 	Consumers int        `json:"consumers"`
@@ -40,18 +38,30 @@ type Trial struct {
 	// Shares are the fractions of the volume's capacity that the load used, by metric, such as
 	// metrics.IOPSShare.
 	Shares map[metrics.Metric]float64 `json:"shares,omitempty"`
-	// Used is the largest of the shares, the used space and the time that a stream waits for its fsyncs. Each
-	// counts as a fraction of the value at which it fails, so the volume is expected to fail at a Used of 1.
-	Used float64 `json:"-"`
 
 	Run       *results.Run        `json:"-"`
 	Findings  []evaluate.Finding  `json:"-"`
 	Resources []evaluate.Headroom `json:"-"`
 }
 
-// dependsOnLoad reports whether a smaller or larger workload can change the finding.
-func dependsOnLoad(run *results.Run, f evaluate.Finding) bool {
-	return f.Metric().Is(metrics.Derived) || f.Rule == evaluate.RuleSpace || run.StepOf(f.Metric()).UnderLoad()
+// Growth returns the factor on the trial's rate at which its scarcest resource would warn (if miss is Warn) or
+// fail, as the headroom and the limit of a check. It returns 0 if that is unknown.
+func (t Trial) Growth(miss results.Status) float64 {
+	var factors []float64
+	for _, h := range t.Resources {
+		switch {
+		case h.IsTime() && h.AtLeast: // an operation timed out, so its latency is unknown
+			return 0
+		case miss == results.Warn:
+			factors = append(factors, h.Ratio)
+		case h.CanFail():
+			factors = append(factors, h.Limit)
+		}
+	}
+	if factors == nil {
+		return 0
+	}
+	return slices.Min(factors)
 }
 
 // OfTrial evaluates a trial as a check of its workload.
@@ -94,10 +104,10 @@ func (t *Trial) addProblems(problems []evaluate.Finding) {
 		status := f.Outcome.Status()
 		switch {
 		case f.Reason == evaluate.Saturated: // the overload has a finding of its own
-		case dependsOnLoad(t.Run, f) && f.LimitedByCPUs():
+		case evaluate.DependsOnLoad(t.Run, f) && f.LimitedByCPUs():
 			t.MachineLimit = measure.ResourceCPUs
 			causedByCPUs = append(causedByCPUs, f)
-		case status >= results.Inconclusive, dependsOnLoad(t.Run, f):
+		case status >= results.Inconclusive, evaluate.DependsOnLoad(t.Run, f):
 			t.Status = max(t.Status, status)
 			t.Problems = append(t.Problems, f)
 			missed := status == results.Warn || status == results.Fail
@@ -115,7 +125,7 @@ func (t *Trial) addProblems(problems []evaluate.Finding) {
 	})
 }
 
-// addShares computes which fractions of the volume's capacity the demand d takes, and sets Shares and Used.
+// addShares computes which fractions of the volume's capacity the demand d takes, and sets Shares.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[metrics.Metric]float64{}
 	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
@@ -125,30 +135,6 @@ func (t *Trial) addShares(d evaluate.Demand) {
 		}
 		if share := evaluate.TotalShare(uses); measure.IsFinite(share) {
 			t.Shares[metric] = share
-			t.Used = max(t.Used, share/failingShare(t.Run.Thresholds, metric))
 		}
 	}
-	// Include the headrooms, which also cover serial fsyncs, and random reads that grow faster than the load.
-	// A resource that fails at Limit times the load is 1/Limit used.
-	for _, h := range t.Resources {
-		if h.Unit == units.Ratio && h.CanFail() {
-			t.Used = max(t.Used, 1/h.Limit)
-		}
-	}
-	if t.Run.Volume.SizeKnown() {
-		required, available := evaluate.Space(t.Run)
-		t.Used = max(t.Used, required/available)
-	}
-}
-
-// failingShare returns the value at which a share metric fails. Without a threshold, that is 1: the whole
-// volume.
-func failingShare(thresholds []profiles.Threshold, metric metrics.Metric) float64 {
-	var share float64
-	for _, t := range thresholds {
-		if t.Metric == metric && t.Level == profiles.LevelFail {
-			share = t.Value
-		}
-	}
-	return cmp.Or(share, 1)
 }

@@ -35,7 +35,7 @@ type Verdict struct {
 	NoopSyncTested bool
 	// Demand is nil if no step ran the workload, or the volume hung.
 	Demand *Demand
-	// Resources holds the headroom of each resource that was measured, the scarcest first.
+	// Resources holds the headroom of each measured resource that limits the rate, the scarcest first.
 	Resources []Headroom
 	// Headroom points to the scarcest resource, or is nil if that resource does not show how far the workload
 	// can grow; see overallHeadroom.

@@ -77,7 +77,7 @@ const (
 	RuleFullLoad  Rule = "full-load"
 	RuleBaseline  Rule = "baseline"
 	RulePlatform  Rule = "platform"
-	// RuleRecommended requires a plan to recommend a load.
+	// RuleRecommended requires a plan to find a load that the volume sustains.
 	RuleRecommended Rule = "load-recommended"
 )
 

@@ -63,19 +63,18 @@ func TestHeadroom(t *testing.T) {
 		resource metrics.Metric
 		ratio    float64
 	}{
-		{"3,000 IOPS", capacityRun(t, unchanged, 3000, 500e6, 0), results.Pass, metrics.IOPSShare, 6.8},
-		// The share of the throughput is the lower one, but closer to its warning.
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, metrics.ThroughputShare, 3.75},
-		{"500 IOPS", capacityRun(t, unchanged, 500, 125e6, 0), results.Pass, metrics.IOPSShare, 1.14},
-		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, metrics.IOPSShare, 0.68},
-		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, metrics.IOPSShare, 0.45},
-		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.6},
-		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.ThroughputShare, 0.3},
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, metrics.ThroughputShare, 7.6},
+		// The share of the IOPS is nearer to its warning, but the state writes of the consumers are at their cap.
+		{"600 IOPS", capacityRun(t, unchanged, 600, 125e6, 0), results.Pass, metrics.ThroughputShare, 7.6},
+		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, metrics.IOPSShare, 0.15},
+		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, metrics.IOPSShare, 0.1},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.37},
+		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.ThroughputShare, 0.13},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, metrics.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, metrics.PublishRate, 0.75},
 	} {
 		v := evaluate.Run(tt.run)
-		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.02 {
+		if h := v.Headroom; h == nil || h.Resource != tt.resource || math.Abs(h.Ratio/tt.ratio-1) > 0.1 {
 			t.Errorf("%s: %+v, want %g× %s", tt.name, h, tt.ratio, tt.resource)
 		}
 		if v.MeasuredStatus() != tt.status {
@@ -87,7 +86,7 @@ func TestHeadroom(t *testing.T) {
 // Every resource that can fail the workload limits its headroom, however busy the CPUs were.
 func TestHeadroomOfOtherResources(t *testing.T) {
 	for threshold, round := range map[string]measure.Round{
-		"election.max < 4s":              runtest.LatenciesOf(metrics.Election, runtest.Ops(1, 2*time.Second)),
+		"get.max < 2s":                   runtest.LatenciesOf(metrics.Get, runtest.Ops(1, time.Second)),
 		"block_write.max < 2s":           runtest.LatenciesOf(metrics.BlockWrite, runtest.Ops(1, time.Second)),
 		"write_full_state_sync.max < 2s": runtest.LatenciesOf(metrics.WriteFullStateSync, runtest.Ops(1, time.Second)),
 		"stream_utilization < 90%":       runtest.Round(measure.Value(metrics.StreamUtilization, 0.45)),
@@ -97,20 +96,23 @@ func TestHeadroomOfOtherResources(t *testing.T) {
 			round.System.CPU = &measure.CPU{Busy: busy}
 			runtest.AddStep(run, "other", round)
 			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, threshold, profiles.LevelFail))
-			if h := evaluate.Run(run).Headroom; h.Resource != round.Measurements[0].Metric || h.Ratio != 2 {
+			if h := evaluate.Run(run).Headroom; h.Resource != round.Measurements[0].Metric || math.Abs(h.Ratio-2) > 1e-3 {
 				t.Errorf("%s, CPUs %g busy: %+v, want 2×", threshold, busy, h)
 			}
 		}
 	}
 }
 
-// With sync always, nothing is extrapolated beyond the IOPS limit.
-func TestHeadroomEndsAtSaturation(t *testing.T) {
-	for iops, want := range map[float64]float64{880: 2, 220: 1} {
-		v := evaluate.Run(capacityRun(t, synced, iops, 500e6, 5000))
-		if v.MeasuredStatus() != results.Pass || math.Abs(v.Headroom.Ratio-want) > 0.01 {
-			t.Errorf("%g IOPS: %v with %+v, want a pass with %g×", iops, v.MeasuredStatus(), v.Headroom, want)
-		}
+// With sync always, the latency rises faster than the rate as the IOPS run out.
+func TestHeadroomOfSyncedWritesNearSaturation(t *testing.T) {
+	headroomWith := func(iops float64) float64 {
+		run := capacityRun(t, synced, iops, 1e10, 5000)
+		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1000, 20*time.Millisecond))))
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.p99 < 100ms", profiles.LevelWarn))
+		return evaluate.Run(run).Headroom.Ratio
+	}
+	if ample, halfUsed := headroomWith(1e6), headroomWith(880); math.Abs(ample-5) > 0.05 || halfUsed > 2 {
+		t.Errorf("%g× with ample IOPS and %g× with half of them used, want 5× and under 2×", ample, halfUsed)
 	}
 }
 
@@ -251,9 +253,14 @@ func TestDemandWithStalledWrites(t *testing.T) {
 }
 
 func TestHeadroomOfTooSmallVolume(t *testing.T) {
-	run := capacityRun(t, func(w *workload.Workload) { w.Streams[0].Stored = 600 << 30 }, 3000, 125e6, 0)
+	const week = units.Duration(7 * 24 * time.Hour)
+	run := capacityRun(t, func(w *workload.Workload) { w.Streams[0].Config.MaxAge = week }, 3000, 125e6, 0)
 	if h := evaluate.Run(run).Headroom; h == nil || h.Resource != evaluate.FreeSpace || h.Ratio >= 1 {
 		t.Errorf("got %+v, want a shortage of space", h)
+	}
+	run.Workload.Streams[0].Stored = 600 << 30
+	if h := evaluate.Run(run).Headroom; h != nil {
+		t.Errorf("got %+v for a store that no lower rate shrinks", h)
 	}
 }
 

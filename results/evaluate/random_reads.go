@@ -105,34 +105,6 @@ func showsOverload(f Finding) bool {
 // uses returns the terms of metrics.TotalThroughputShare.
 func (r RandomReads) uses() []Use { return append(slices.Clone(r.others), r.Use()) }
 
-// scaled returns r for a multiple of the workload, on the same volume and with the same memory.
-func (r RandomReads) scaled(factor float64) RandomReads {
-	r.workload = r.workload.Scaled(factor)
-	r.others = slices.Clone(r.others)
-	for i := range r.others {
-		r.others[i].Demand *= factor
-	}
-	return r
-}
-
-// growthUntil returns the multiple of the workload at which it misses a threshold on
-// metrics.TotalThroughputShare or metrics.WarmupWait. Neither is proportional to the workload, since less of
-// a larger store is cached.
-func (r RandomReads) growthUntil(t *profiles.Threshold) float64 {
-	const minFactor, maxFactor = 1e-6, 1e6 // the range of the search
-	misses := func(factor float64) bool {
-		if t.Metric == metrics.WarmupWait {
-			return !t.Passes(r.scaled(factor).Warmup().MaxWait)
-		}
-		return !t.Passes(TotalShare(r.scaled(factor).uses()))
-	}
-	alreadyMisses := misses(1)
-	if alreadyMisses {
-		return workload.Bisect(minFactor, 1, misses)
-	}
-	return workload.Bisect(1, maxFactor, misses)
-}
-
 // cachedLoadsSaturate reports whether block loads from the page cache explain why the streams of the readings
 // fell behind. This is the case if the run kept a CPU busy but not the device, and if the cached loads that
 // one stream needs take most of that stream's time.

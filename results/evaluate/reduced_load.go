@@ -106,17 +106,20 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 	return 1
 }
 
+// maxIOPSShare is the most of the IOPS that a workload keeps from another write, so that the predicted latency
+// stays finite on a saturated volume.
+const maxIOPSShare = 0.95
+
 // electionGrowth returns the factor by which the elections of all Raft groups may take longer beside the whole
 // workload than beside the fraction that ran. All groups voted, but they had more spare IOPS than the whole
 // workload would leave, so the factor is the ratio of the spare IOPS.
 func electionGrowth(run *results.Run, fraction float64) float64 {
-	const maxShare = 0.95 // keeps the factor finite for a saturated volume
 	demand := DemandOf(&run.Recording)
 	if demand == nil {
 		return 1
 	}
 	uses := Uses(run, *demand, metrics.IOPSShare)
-	share := min(maxShare, TotalShare(uses))
+	share := min(maxIOPSShare, TotalShare(uses))
 	spareAtReducedLoad := 1 - fraction*share
 	spareAtFullLoad := 1 - share
 	return spareAtReducedLoad / spareAtFullLoad

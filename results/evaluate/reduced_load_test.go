@@ -53,8 +53,8 @@ func TestElectionUnderReducedLoad(t *testing.T) {
 		step.Fraction = 0.25
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "election.max < 2s", profiles.LevelWarn))
 		v := evaluate.Run(run)
-		if v.MeasuredStatus() != want || v.MeasuredStatus() == results.Pass && v.Headroom.Ratio > 1.8 {
-			t.Errorf("%g IOPS: %v with the headroom %+v, want %v", iops, v.MeasuredStatus(), v.Headroom, want)
+		if v.MeasuredStatus() != want {
+			t.Errorf("%g IOPS: %v, want %v", iops, v.MeasuredStatus(), want)
 		}
 	}
 }

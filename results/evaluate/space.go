@@ -10,7 +10,12 @@ import (
 // the store. required is 0 if the size of the store is unknown.
 func Space(run *results.Run) (required, available float64) {
 	required = run.Workload.Demand().Space
-	available = float64(run.Volume.AvailableBytes)
+	return required, availableFor(run, required)
+}
+
+// availableFor returns the bytes that the volume has available for a store that requires the given bytes.
+func availableFor(run *results.Run, required float64) float64 {
+	available := float64(run.Volume.AvailableBytes)
 	if run.LiveData {
 		// The volume already holds the store or a part of it, so used space counts up to the size of the
 		// store.
@@ -18,7 +23,7 @@ func Space(run *results.Run) (required, available float64) {
 		used := float64(run.Volume.SizeBytes) - available
 		available += min(storeSize, used)
 	}
-	return required, available
+	return available
 }
 
 // freeSpace fails a volume that has too little free space for the stored data. The Value of the finding is

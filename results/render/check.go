@@ -73,7 +73,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
 	p.Lines.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
 	p.Lines.Add("Expect", r.describePromise())
-	p.Lines.Add("Headroom", describeHeadroom(r.Verdict.Headroom))
+	p.Lines.Add("Headroom", r.describeHeadroom())
 	p.Lines.Add("Undecided", r.describeUndecided())
 	p.Lines.Add("Baseline", r.describeBaseline())
 	p.Lines = slices.Concat(p.Lines, r.explain().lines(), r.header())

@@ -332,10 +332,10 @@ func (r Check) marginsPart() page.Part {
 		p.RowStatus = append(p.RowStatus, outcome.Status().String())
 		p.Headroom = append(p.Headroom, margin)
 	}
-	for _, h := range r.Verdict.Resources {
-		if h.Resource == evaluate.FreeSpace && r.Verdict.Has(evaluate.RuleSpace) {
-			add(evaluate.Failed, h.Ratio, "free space", formatMeasured(h), ">= "+formatRequired(h))
-		}
+	if r.Verdict.Has(evaluate.RuleSpace) {
+		required, available := evaluate.Space(r.Run)
+		add(evaluate.Failed, available/required, "free space", formatValue(available, units.Bytes),
+			">= "+formatValue(required, units.Bytes))
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(r.Verdict.Deciding()), evaluate.BySeverity) {
 		margin, known := f.Margin()

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"storebench/internal/metrics"
@@ -23,55 +24,42 @@ var resourceNames = map[metrics.Metric]string{
 	metrics.WriteFullStateSync:   "WriteFullState during sync",
 	metrics.Startup:              "start-up time",
 	metrics.CrashRecovery:        "crash recovery time",
+	metrics.Get:                  "get latency",
+	evaluate.FileStore:           "max_file_store",
 	evaluate.FreeSpace:           "space",
 	metrics.TotalThroughputShare: "throughput with random reads",
 	metrics.WarmupWait:           "warm-up wait",
 }
 
-// describeHeadroom returns a text such as "3× headroom (an estimate for the volume alone): election time is
-// …". It returns "" if h is nil.
-func describeHeadroom(h *evaluate.Headroom) string {
+// describeHeadroom returns a text such as "3.00× headroom (an estimate for the volume alone): with the same
+// streams, warnings start near 3,000 msg/s (throughput)". It returns "" if the run has no headroom.
+func (r Check) describeHeadroom() string {
+	h := r.Verdict.Headroom
 	if h == nil {
 		return ""
 	}
-	text := formatHeadroomRatio(*h) + " headroom (an estimate for the volume alone)"
-	if h.Subject != "" {
-		text += " in " + h.Subject
+	misses := "warnings"
+	switch {
+	case h.Limit == h.Ratio: // the first threshold to be missed fails the run
+		misses = "failures"
+	case slices.ContainsFunc(r.Verdict.With(evaluate.Warned, evaluate.Undecided), r.remainsAtAnyLoad):
+		misses = "further warnings"
 	}
-	return text + ": " + describeResourceUse(*h)
+	const digits = 3
+	w := r.Run.Workload.Scaled(h.Ratio)
+	rates := formatRate(units.RoundSignificant(w.Rate(), digits))
+	if w.GetRate() > 0 {
+		rates += " and " + formatCount(units.RoundSignificant(w.GetRate(), digits)) + " gets/s"
+	}
+	resource := resourceNames[h.Resource]
+	if h.Subject != "" {
+		resource += " in " + h.Subject
+	}
+	return fmt.Sprintf("%s headroom (an estimate for the volume alone): with the same streams, %s start near %s (%s)",
+		formatHeadroomRatio(*h), misses, rates, resource)
 }
 
-// describeResourceUse compares the measured value of a resource with the value at which it misses a
-// threshold.
-func describeResourceUse(h evaluate.Headroom) string {
-	required := formatRequired(h)
-	measured := formatMeasured(h)
-	misses := "warnings"
-	if h.Limit == h.Ratio { // the first threshold to be missed fails the run
-		misses = "failures"
-	}
-	switch {
-	case h.Saturation && h.Measured >= 1:
-		return "the workload already uses all of the volume's IOPS, so more load makes fsyncs queue"
-	case h.Saturation:
-		return fmt.Sprintf("the workload uses %s of the volume's IOPS, and fsyncs queue from %s", measured, required)
-	case h.Resource == metrics.StreamUtilization:
-		return fmt.Sprintf("a stream is busy with fsyncs %s of the time, and %s start at %s", measured, misses, required)
-	case h.Resource == metrics.TotalThroughputShare:
-		return fmt.Sprintf("at that size and with the same memory, the workload uses %s of the throughput, and %s start",
-			required, misses)
-	case h.Resource == metrics.WarmupWait:
-		return fmt.Sprintf("at that size, requests wait %s during a warm-up, and %s start", required, misses)
-	case h.IsTime():
-		return fmt.Sprintf("%s is %s, and %s start at %s", resourceNames[h.Resource], measured, misses, required)
-	case h.Resource == evaluate.FreeSpace:
-		return fmt.Sprintf("the workload needs %s, and the volume has %s free", required, measured)
-	case isShareHeadroom(h):
-		return fmt.Sprintf("the workload uses %s of the volume's %s, and %s start at %s",
-			measured, resourceNames[h.Resource], misses, required)
-	}
-	return fmt.Sprintf("the workload needs %s, and the volume delivers %s", required, measured)
-}
+func (r Check) remainsAtAnyLoad(f evaluate.Finding) bool { return !evaluate.DependsOnLoad(r.Run, f) }
 
 // describeDemand returns a text such as "442 IOPS, 3.2 MB/s written, 1.1 MB/s read", or "" if d is nil. It
 // adds the fsync rate only if the messages of w wait for fsyncs. Otherwise, fsyncs are too rare to count in
@@ -167,8 +155,8 @@ func headroomPart(v evaluate.Verdict) page.Part {
 		p.Rows = append(p.Rows, []string{name, required, formatMeasured(h), formatHeadroomRatio(h), limit})
 		p.RowStatus = append(p.RowStatus, h.Status.String())
 	}
-	p.Footnote = "Required is what the workload needs to pass. Headroom is how far it can grow and still pass, " +
-		"and at the limit it fails. Both are estimates for the volume alone: servers may run out of CPUs first. " +
-		"storebench plan runs higher loads."
+	p.Footnote = "Required is what the workload needs to pass. Headroom is the multiple of its rates, with the same " +
+		"streams and consumers, up to which a resource passes; at the limit it fails. Both are estimates for the " +
+		"volume alone: servers may run out of CPUs first. storebench plan runs higher rates."
 	return p
 }

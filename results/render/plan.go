@@ -21,7 +21,7 @@ import (
 )
 
 // Plan is the report of a plan: a check of the workload as given, and a search for the highest load. Each
-// trial of the search runs the workload scaled to another load. The verdict is that of the check, plus any
+// trial of the search runs the workload at another rate. The verdict is that of the check, plus any
 // problem of the search itself, such as an incident in a trial.
 type Plan struct {
 	Check
@@ -121,7 +121,8 @@ func (r Plan) describeCapacity() string {
 	case c.Recommended == nil && r.plan.Unfinished:
 		return "No load is recommended, because the search ended early: see the notes."
 	case c.Recommended == nil:
-		text = "No load is recommended, because none passed."
+		text = "No load is recommended, because none passed, down to " +
+			describeLoad(r.Run.Workload, c.Trials[0].Load) + "."
 	default:
 		text = "Recommended load: " + describeLoad(r.Run.Workload, *c.Recommended) + "."
 	}
@@ -201,6 +202,8 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 	switch {
 	case f.Rule == evaluate.RuleSpace:
 		return "a larger volume"
+	case f.Rule == evaluate.RuleFileStore:
+		return "a higher max_file_store"
 	case aboutStartup && startup.CPUBound():
 		return moreCPUs + ", or allow a longer start-up"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
@@ -212,7 +215,7 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 	case m == metrics.IOPSShare:
 		return "a volume with more IOPS"
 	case m == metrics.Election:
-		return "a volume with more IOPS or lower latency"
+		return "a volume with more IOPS or lower latency, or use fewer streams and consumers"
 	case dependsOnFsyncs(w):
 		return "a volume with lower fsync latency"
 	}
@@ -229,7 +232,7 @@ func (r Plan) scarcestShareUpgrade() string {
 }
 
 // describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone
-// would mislead, because a trial scales the whole workload w, including its streams and consumers.
+// would mislead, because it holds only for the streams and consumers of w.
 func describeLoad(w workload.Workload, l capacity.Load) string {
 	parts := []string{units.Plural(l.Streams, "stream"), units.Plural(l.Consumers, "consumer")}
 	if len(w.Streams) == 1 && w.Streams[0].Kind() == workload.KindKV {

@@ -44,11 +44,11 @@ func TestPlanHeadline(t *testing.T) {
 	}{
 		{recommended + limit + "For more, get a volume with more IOPS.", func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
-			"The volume would fail at roughly 1,100 msg/s, extrapolated from the trials. " +
+			"The volume would fail at roughly 7,900 msg/s, extrapolated from the trials. " +
 			"For more, get faster or more CPUs.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
-			"The volume would fail at roughly 1,100 msg/s, extrapolated from the trials. " +
+			"The volume would fail at roughly 7,900 msg/s, extrapolated from the trials. " +
 			"For more, get more memory, or a higher memory limit.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"No load is recommended, because the search ended early: see the notes.",
@@ -90,5 +90,12 @@ func TestPlanListsEveryWarning(t *testing.T) {
 
 func TestCheckShowsHeadroom(t *testing.T) {
 	checkContains(t, output(t, NewCheck(&planRun(t).Check), "text"),
-		"1.13× headroom (an estimate for the volume alone): the workload uses 88.6%", "443 IOPS,", "delivers 500 IOPS")
+		"× headroom (an estimate for the volume alone): with the same streams,", "failures start near",
+		"443 IOPS,", "delivers 500 IOPS")
+}
+
+// A run that warns of the idle volume does not claim that warnings only start at a higher rate.
+func TestHeadroomBesideWarning(t *testing.T) {
+	run := runtest.ReadFile(t, "../testdata/corpus/fsync-15ms.json.zst").Check
+	checkContains(t, NewCheck(run).describeHeadroom(), "further warnings start near")
 }

@@ -39,10 +39,8 @@ func (r Check) thresholdRows() (rows []resultRow) {
 		}
 	}
 	space := r.spaceRow()
-	spaceHasHeadroom := slices.ContainsFunc(r.Verdict.Resources, func(h evaluate.Headroom) bool {
-		return h.Resource == evaluate.FreeSpace
-	})
-	if space.outcome != evaluate.Passed || spaceHasHeadroom {
+	required, _ := evaluate.Space(r.Run)
+	if space.outcome != evaluate.Passed || (required > 0 && r.Run.Volume.SizeKnown()) {
 		rows = append(rows, space)
 	}
 	return rows

@@ -87,7 +87,7 @@ func (r Check) verdictLines(paint painter) []string {
 	if r.showsOnlyLatencies() {
 		return lines
 	}
-	headroom := withPeriod(describeHeadroom(r.Verdict.Headroom))
+	headroom := withPeriod(r.describeHeadroom())
 	sentences := []string{
 		withPrefix("Expect ", r.describePromise()),
 		headroom,

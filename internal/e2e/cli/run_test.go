@@ -92,8 +92,8 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 		t.Errorf("%+v, want a share of the IOPS above 150%%\n%s%s", f, o.Stdout, o.Stderr)
 	}
 	advice := strings.Contains(strings.Join(strings.Fields(o.Stdout), " "), "get a volume with more IOPS")
-	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers > 20 || !advice {
-		t.Errorf("capacity = %+v, want at most half of the consumers, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
+	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers != 40 || c.Recommended.Rate > 200 || !advice {
+		t.Errorf("capacity = %+v, want all consumers at a far lower rate, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}
 	clitest.RequireEmpty(t, dir)
 }
