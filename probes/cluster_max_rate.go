@@ -17,8 +17,6 @@ const (
 	maxRateDuration = 20 * time.Second
 	// maxRatePublishers is the number of concurrent publishers in that phase.
 	maxRatePublishers = 64
-	// saturatedCPUs is the CPU utilization at or above which the max rate is only a lower bound.
-	saturatedCPUs = 0.85
 )
 
 // publishesWithFsync reports whether g has publishers whose acks wait for an fsync.
@@ -61,7 +59,6 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 	total := mergeOutcomes(outcomes)
 	round := measure.NewRound(start, total.Elapsed, stats)
 	round.Warnings = rc.publishWarnings(total)
-	cpuBound := stats.CPU != nil && stats.CPU.Busy >= saturatedCPUs
 	for group, out := range outcomes {
 		if out.Response == nil { // the group had no publishers
 			continue
@@ -69,8 +66,7 @@ func (p *Cluster) measureMaxRate(ctx context.Context, rc *raftCluster) (measure.
 		messages := out.Done * w.Streams[group].BatchSize()
 		rate := measure.Value(metrics.PublishRate, float64(messages)/out.Elapsed.Seconds())
 		// Publishers that reach their limit are idle until the last one is done, which lowers the rate.
-		reachedLimit := p.MaxRatePublishes > 0 && out.Done == int64(publishers[group])*p.MaxRatePublishes
-		rate.AtLeast = cpuBound || reachedLimit
+		rate.AtLeast = p.MaxRatePublishes > 0 && out.Done == int64(publishers[group])*p.MaxRatePublishes
 		round.Add(rate.Of(w.Subject(group)))
 	}
 	return measure.Rounds{round}, nil

@@ -29,10 +29,6 @@ const (
 	directOffsets  = directFileSize / (2 * directBlock)
 )
 
-// iopsSaturatedCPUs is the CPU utilization at or above which the IOPS are only a lower bound. Each write in
-// flight needs a thread, so on a fast device the CPUs cannot keep the queue full.
-const iopsSaturatedCPUs = 0.5
-
 // Info implements Probe.
 func (*WriteIOPS) Info() Info {
 	return Info{
@@ -80,7 +76,7 @@ func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		return nil, joinErrors(runErr, outErr)
 	}
 	iops := measure.Value(metrics.WriteIOPS, out.Response.Rate(out.Elapsed.Seconds()))
-	iops.AtLeast = stats.CPU != nil && stats.CPU.Busy >= iopsSaturatedCPUs
+	iops.AtLeast = stats.CPUUse().Limit() >= measure.CPUsBusy // each write in flight needs a thread
 	round := measure.NewRound(start, out.Elapsed, stats, iops, measure.Latency(metrics.DirectWrite, out.Response))
 	if !direct {
 		round.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, " +

@@ -36,7 +36,8 @@ type Row struct {
 	// operation can use at most one CPU.
 	CPUShare *float64
 
-	means []float64 // the mean latency of each round that has one
+	means      []float64 // the mean latency of each round that has one
+	deviceBusy float64   // the mean utilization of the device
 }
 
 // The size of the I/O semaphore matters if a smaller one makes the mean latency MinSemaphoreFactor
@@ -78,12 +79,14 @@ func Tables(b *results.Bench) (tables []Table) {
 	return tables
 }
 
-// CPUBoundShare is the share of its usable CPUs from which a probe is CPU-bound. It leaves a margin for
-// the kernel's threads and for the last operations of a round.
-const CPUBoundShare = 0.75
-
 // CPUBound reports whether the CPUs limited the cell, rather than the volume.
-func (r Row) CPUBound() bool { return r.CPUShare != nil && *r.CPUShare >= CPUBoundShare }
+func (r Row) CPUBound() bool {
+	if r.CPUShare == nil {
+		return false
+	}
+	use := measure.CPUUse{Busy: *r.CPUShare, Own: *r.CPUShare, DeviceBusy: r.deviceBusy}
+	return use.Limit() >= measure.CPUsBottleneck
+}
 
 // measured reports whether the cell attempted any operation.
 func (r Row) measured() bool { return r.Latency.Count > 0 }
@@ -112,6 +115,7 @@ func newRow(cell results.Cell, rounds measure.Rounds, host system.Host) Row {
 	row.Rate = measure.FiniteOrNil(measure.Mean(row.Rates))
 	row.SemaphoreWait = semaphoreWait(active, float64(row.Latency.Count))
 	row.CPUShare = cpuShare(active, cell.Concurrency, host)
+	row.deviceBusy = active.CPUUse().DeviceBusy
 	return row
 }
 

@@ -37,7 +37,7 @@ func TestRecordedPlan(t *testing.T) {
 func checkAt(t *testing.T, factor float64) results.Run {
 	run := runtest.Empty(t, "iops_share < 100%", "throughput_share < 100%", "election.max < 1m")
 	run.Workload = workload.Workload{Streams: []workload.StreamGroup{
-		{Name: "a", Count: 3, Rate: 900, Size: 64 << 10, Replicas: 3},
+		{Name: "a", Count: 3, Rate: 900, Size: 1 << 10, Replicas: 3, Consumers: []workload.ConsumerGroup{{Count: 900}}},
 		{Name: "b", Count: 1, Rate: 100, Size: 1 << 10, Replicas: 1},
 	}}.Scaled(factor)
 	runtest.AddDemand(run, runtest.Demand{IOPS: 400 * factor, Written: 2e6 * factor})

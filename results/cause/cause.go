@@ -82,7 +82,6 @@ func (c Case) isAbout(m metrics.Metric) bool { return len(c.Readings) > 0 && c.R
 
 // Thresholds on kernel statistics, as shares of the time unless noted. They leave a wide gap
 // between slow volumes and busy machines, in which no rule applies.
-// The thresholds on lost CPU time are measure.CPUContentionLow and measure.CPUContentionHigh.
 const (
 	MemoryPressure = 0.2  // PSI memory some
 	IOPressure     = 0.25 // PSI io some
@@ -90,10 +89,6 @@ const (
 	// DeviceSaturated is the utilization of a device that is hardly ever idle. A multi-queue device
 	// may still have spare capacity.
 	DeviceSaturated = 0.9
-	// CPUSaturated is the utilization of all CPUs, including our own servers, that leaves none to spare.
-	CPUSaturated = 0.9
-	// CPUBusy is the utilization of all CPUs from which the tasks of a workload queue for them.
-	CPUBusy = 0.5
 	// DeviceSlow is the mean request latency of a slow device, in seconds: twice etcd's p99
 	// threshold for fsync.
 	DeviceSlow = 0.02
@@ -236,18 +231,15 @@ func (s Stats) lowestLayer(c Case) Name {
 // cpuContended reports whether CPU time was lost to other tasks, a quota or the hypervisor, or the
 // machine had none to spare.
 func (s Stats) cpuContended() bool {
-	return s.Lost >= measure.CPUContentionHigh || s.CPUBusy >= CPUSaturated
+	return s.CPU.Limit() >= measure.CPUsSaturated
 }
 
-// cpuBound reports whether the workload itself used up the CPUs: they were busy most of the time, mostly with
-// this run, and busier than the device, which was not slow.
+// cpuBound reports whether the workload itself used up the CPUs, and the device was not slow.
 func (s Stats) cpuBound(c Case) bool {
 	if !c.UnderLoad || c.CPURuledOut || s.deviceSlow(c) {
 		return false
 	}
-	cpusBusiest := s.CPUBusy > max(CPUBusy, s.Busy)
-	mostlyOurs := s.CPUOwn >= s.CPUBusy/2
-	return cpusBusiest && mostlyOurs
+	return s.CPU.Limit() >= measure.CPUsBottleneck
 }
 
 // deviceSlow reports whether the mean request latency reached DeviceSlow, or half of the threshold on
@@ -281,7 +273,7 @@ func (s Stats) throttled(c Case) bool {
 	// A multipath head may not count its requests, and a network volume has no counters.
 	requestsCounted := s.requestLatency() > 0 && !system.IsNetwork(c.Volume.FileSystem)
 	// A wait for I/O ends only when its task runs again, so lost CPU time inflates the I/O pressure.
-	tasksWaited := s.IO >= max(IOPressure, 2*s.Lost)
+	tasksWaited := s.IO >= max(IOPressure, 2*s.CPU.Lost)
 	aboutLatency := c.Seconds != 0
 	fast := !aboutLatency || s.requestLatency() < deviceRequest*c.Seconds
 	idleAndFast := s.Busy < deviceIdle && fast

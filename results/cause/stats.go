@@ -15,9 +15,7 @@ type Stats struct {
 	HasPressure bool    // PSI is available
 	IO, Memory  float64 // PSI some
 
-	CPUBusy            float64 // utilization of all CPUs
-	CPUOwn             float64 // the part of CPUBusy that the run used
-	Lost, Steal, Quota float64 // shares of the CPU time: lost for any reason, stolen, and throttled by a quota
+	CPU measure.CPUUse
 
 	// These fields cover the rounds that have statistics of the I/O semaphore.
 	SemaphoreSize   int
@@ -28,13 +26,12 @@ type Stats struct {
 
 // observe aggregates the system statistics of the readings' rounds.
 func observe(readings measure.Readings) Stats {
-	s := Stats{Stopped: allEndInStall(readings), Lost: readings.Rounds().CPULost()}
+	s := Stats{Stopped: allEndInStall(readings), CPU: readings.Rounds().CPUUse()}
 	for _, r := range readings {
 		s.addSemaphoreWaits(r)
 	}
 	s.setDeviceMeans(readings)
 	s.setPressureMeans(readings)
-	s.setCPUMeans(readings)
 	return s
 }
 
@@ -88,27 +85,6 @@ func (s *Stats) setPressureMeans(readings measure.Readings) {
 	s.HasPressure = true
 	s.IO /= observed
 	s.Memory /= observed
-}
-
-// setCPUMeans sets the means of the CPU statistics, except for Lost.
-func (s *Stats) setCPUMeans(readings measure.Readings) {
-	var observed float64
-	for _, r := range readings {
-		if cpu := r.System.CPU; cpu != nil {
-			observed++
-			s.CPUBusy += cpu.Busy
-			s.CPUOwn += cpu.Own
-			s.Steal += cpu.Steal
-			s.Quota += cpu.Throttled
-		}
-	}
-	if observed == 0 {
-		return
-	}
-	s.CPUBusy /= observed
-	s.CPUOwn /= observed
-	s.Steal /= observed
-	s.Quota /= observed
 }
 
 // addSemaphoreWaits adds the I/O semaphore waits of a round, and the latencies that contain them. The

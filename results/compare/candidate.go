@@ -155,7 +155,7 @@ func (c *Candidate) evaluate() {
 		alone := candidateOf(s)
 		each = append(each, alone)
 		c.Runs[i].Verdict = alone.Verdict
-		c.CPUContention = max(c.CPUContention, s.Run.Rounds.CPULost())
+		c.CPUContention = max(c.CPUContention, s.Run.Rounds.CPUUse().Lost)
 	}
 	// The ID breaks ties, so that the order of the runs never matters.
 	slices.SortStableFunc(each, func(a, b *Candidate) int { return cmp.Compare(a.Worst.ID, b.Worst.ID) })

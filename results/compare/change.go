@@ -60,7 +60,8 @@ func newChange(base, changed *series) results.Change {
 
 // outcomeOf returns the apparent outcome, or Contended if CPU contention can explain why one side is slower.
 func outcomeOf(apparent results.ChangeOutcome, slower, faster results.Sample) results.ChangeOutcome {
-	if slower.CPUContention-faster.CPUContention >= measure.CPUContentionHigh {
+	extra := measure.CPUUse{Lost: slower.CPUContention - faster.CPUContention}
+	if extra.Limit() == measure.CPUsContended {
 		return results.Contended
 	}
 	return apparent

@@ -70,15 +70,11 @@ func (s *series) logSamples() (logs []float64) {
 	return logs
 }
 
-// generatorShare is the share of all CPUs from which a probe counts as CPU-bound: it cannot submit I/O fast
-// enough to keep a fast device's queue full. On two CPUs, write-iops used 0.28 to 0.43 at its ceiling, and
-// under 0.19 at a limit of 3,000 IOPS.
-const generatorShare = 0.25
-
 // cpuBound reports whether the probe's own CPU use limited every round.
 func (s *series) cpuBound() bool {
 	for _, r := range s.rounds {
-		if r.System.CPU == nil || r.System.CPU.Own < generatorShare {
+		own := measure.CPUUse{Own: r.System.CPUUse().Own} // a busy machine must not let a regression pass
+		if own.Limit() < measure.CPUsInvolved {
 			return false
 		}
 	}
@@ -89,7 +85,7 @@ func (s *series) cpuBound() bool {
 func (s *series) summary() results.Sample {
 	return results.Sample{
 		Runs: len(s.runs), Rounds: len(s.rounds),
-		Median: measure.Median(s.samples()), CPUContention: s.rounds.CPULost(),
+		Median: measure.Median(s.samples()), CPUContention: s.rounds.CPUUse().Lost,
 	}
 }
 

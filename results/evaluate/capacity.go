@@ -69,7 +69,7 @@ func capacityOf(
 	// round. A faster round could be faster still without changing Value.
 	highestCounted := lowestFrom(rates, c.Value)
 	for i, r := range c.Readings {
-		generatorLimited := r.AtLeast || r.System.CPULimited()
+		generatorLimited := r.AtLeast || r.System.CPUUse().Limit() >= measure.CPUsSaturated
 		affectsValue := rates[i] <= highestCounted
 		if generatorLimited && affectsValue {
 			c.AtLeast = true

@@ -45,7 +45,7 @@ func (c *check) cpusTooSlow(missed measure.Readings) bool {
 	startupCPUBound := StartupOf(c.run, c.Metric()).CPUBound()
 	streamCPUBound := c.AboutClients() && cachedLoadsSaturate(c.run, missed)
 	cpuBound := startupCPUBound || streamCPUBound
-	return cpuBound && missed.Rounds().CPULost() < measure.CPUContentionHigh
+	return cpuBound && missed.Rounds().CPUUse().Limit() < measure.CPUsContended
 }
 
 // causeOf returns the cause that the system's statistics show during the readings.

@@ -15,7 +15,7 @@ func TestCPUQuota(t *testing.T) {
 	slow.System.CPU = &measure.CPU{Busy: .5, Own: .25, Throttled: .7}
 	run := runOf(t, []measure.Round{slow, slow, slow}, "fsync.p99 < 10ms")
 	run.Host.CPUs, run.Host.Limits = 2, &system.Limits{CPUs: .5}
-	if f := Run(run).Findings[0]; f.Outcome != Inconclusive || f.Cause.Name != cause.CPU || f.Cause.Stats.Quota < .69 {
+	if f := Run(run).Findings[0]; f.Outcome != Inconclusive || f.Cause.Name != cause.CPU || f.Cause.Stats.CPU.Throttled < .69 {
 		t.Errorf("%s because of %+v", f.Outcome, f.Cause)
 	}
 	slow.System.CPU.Throttled = .01 // all three rounds share it

@@ -221,20 +221,20 @@ func detectSlowdown(readings measure.Readings, origin time.Time) (Slowdown, bool
 		slow:     slow,
 		rounds:   len(readings),
 	}
-	s.contended = contentionExplains(s, fast.Rounds().CPULost(), slow.Rounds().CPULost())
+	s.contended = contentionExplains(s, fast.Rounds().CPUUse(), slow.Rounds().CPUUse())
 	return s, true
 }
 
-// contentionExplains reports whether CPU contention can explain a slowdown, given the shares of lost CPU time
+// contentionExplains reports whether CPU contention can explain a slowdown, given the use of the CPUs
 // before and after the change.
-func contentionExplains(s Slowdown, lostBefore, lostAfter float64) bool {
-	if lostAfter < measure.CPUContentionHigh {
+func contentionExplains(s Slowdown, before, after measure.CPUUse) bool {
+	if after.Limit() < measure.CPUsContended {
 		return false
 	}
-	contentionDoubled := lostAfter >= 2*lostBefore
+	contentionDoubled := after.Lost >= 2*before.Lost
 
 	factor := s.After / s.Before
-	availableBefore, availableAfter := 1-lostBefore, 1-lostAfter
+	availableBefore, availableAfter := 1-before.Lost, 1-after.Lost
 	cpuTimeFellAsMuch := availableBefore >= factor*availableAfter
 
 	// Even constant contention explains a small slowdown: the scheduler may run a waking thread at once for a

@@ -112,14 +112,12 @@ func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 	if len(readings) == 0 {
 		return false
 	}
-	const busyCPUs = 0.75 // the share of one CPU from which that CPU counts as busy
 	subject := readings[0].Subject
 	cpu := readings[0].System.CPU
 	device := readings[0].System.Device
-	usedCPU := cpu != nil && cpu.Used >= busyCPUs
 	usedDevice := device != nil && device.Busy >= cause.DeviceBusy
 	cachedThroughput := run.Rounds.Readings(metrics.BlockLoadCached).Of(subject).Median()
-	if !usedCPU || usedDevice || cachedThroughput <= 0 {
+	if cpu == nil || usedDevice || cachedThroughput <= 0 {
 		return false
 	}
 	w := run.Workload
@@ -127,8 +125,9 @@ func cachedLoadsSaturate(run *results.Run, readings measure.Readings) bool {
 		if w.Subject(i) == subject {
 			cachedDemand := reads.ColdThroughput() - reads.Throughput()
 			perStream := cachedDemand / float64(w.Streams[i].Count)
-			// A stream loads one block at a time, so it has the time of one CPU, and the same share applies.
-			return perStream >= busyCPUs*cachedThroughput
+			// A stream loads one block at a time, so it has the time of one CPU.
+			share := min(1, cpu.Used, perStream/cachedThroughput)
+			return measure.CPUUse{Busy: share, Own: share}.Limit() >= measure.CPUsBottleneck
 		}
 	}
 	return false

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"storebench/internal/metrics"
 	"storebench/results"
+	"storebench/results/measure"
 )
 
 // Startup is the time that a server needs to start, in seconds.
@@ -29,6 +30,12 @@ func StartupOf(run *results.Run, metric metrics.Metric) Startup {
 	}
 }
 
-// CPUBound reports whether the CPUs set the time rather than the volume: the fastest volume would not halve
-// it.
-func (s Startup) CPUBound() bool { return s.Cached > s.Seconds/2 }
+// CPUBound reports whether the CPUs set the time rather than the volume. A start with a warm page cache needs
+// only them.
+func (s Startup) CPUBound() bool {
+	if s.Seconds <= 0 {
+		return false
+	}
+	share := s.Cached / s.Seconds
+	return measure.CPUUse{Busy: share, Own: share, DeviceBusy: 1 - share}.Limit() >= measure.CPUsBottleneck
+}

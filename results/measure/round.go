@@ -125,19 +125,6 @@ func (rounds Rounds) Between(from, to time.Time) Rounds {
 	})
 }
 
-// CPULost returns the mean of SystemStats.CPULost over the rounds that have CPU statistics, or 0 if none
-// does.
-func (rounds Rounds) CPULost() float64 {
-	var sum, observed float64
-	for _, r := range rounds {
-		if r.System.CPU != nil {
-			sum += r.System.CPULost()
-			observed++
-		}
-	}
-	return sum / max(1, observed)
-}
-
 // Mean returns the arithmetic mean, or NaN for no values.
 func Mean(values []float64) float64 {
 	mean, _ := stats.Mean(values)

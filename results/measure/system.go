@@ -108,41 +108,6 @@ type GC struct {
 	MaxPause float64 `json:"max_pause_seconds"`
 }
 
-// Thresholds for CPU contention.
-const (
-	// CPUContentionLow is the share of lost CPU time below which no threshold is affected.
-	CPUContentionLow = 0.05
-	// CPUContentionHigh is the share from which a step has CPU contention.
-	CPUContentionHigh = 0.2
-	// cpuCrowded is the CPU utilization from which tasks are taken to wait if PSI is unavailable.
-	cpuCrowded = 0.7
-)
-
-// CPULost returns the share of the round (0 to 1) in which CPU time was unavailable: stolen by the
-// hypervisor, throttled by a quota, or used by unrelated processes while tasks waited. Lost CPU time
-// delays operations regardless of the volume.
-func (s SystemStats) CPULost() float64 {
-	if s.CPU == nil {
-		return 0
-	}
-	lost := s.CPU.Steal + s.CPU.Throttled
-	usedByOthers := max(0, s.CPU.Busy-s.CPU.Own-s.CPU.Volume)
-	hasPSI := s.Pressure != nil
-	switch {
-	case hasPSI: // other processes count only for the time in which tasks waited for a CPU
-		lost = max(lost, s.Pressure.CPU*usedByOthers)
-	case s.CPU.Busy >= cpuCrowded:
-		lost = max(lost, usedByOthers)
-	}
-	return min(1, lost)
-}
-
-// CPULimited reports whether a CPU quota or CPU contention may have limited a rate in the round.
-func (s SystemStats) CPULimited() bool {
-	throttled := s.CPU != nil && s.CPU.Throttled >= CPUContentionLow
-	return throttled || s.CPULost() >= CPUContentionHigh
-}
-
 // Plus returns the sum of two eviction results. c may be nil.
 func (c *Cache) Plus(add *Cache) *Cache {
 	if c == nil {

@@ -112,7 +112,7 @@ func (r Bench) header() (lines page.Lines) {
 			units.Plural(r.Steps[0].Rounds, "round"), r.Steps[0].Seconds, r.Since(r.Ended)))
 	}
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
-	lines.Add("", fmt.Sprintf("CPU = use of the CPUs that the cell could use; * from %.0f%%", 100*capacity.CPUBoundShare))
+	lines.Add("", "CPU = use of the CPUs that the cell could use; * if they limited it")
 	return lines
 }
 
@@ -120,8 +120,8 @@ func (r Bench) header() (lines page.Lines) {
 func (r Bench) notes() []string {
 	notes := slices.Clone(r.Notes)
 	add := func(note string) { notes = append(notes, note) }
-	if lost := r.Rounds.CPULost(); lost >= measure.CPUContentionHigh {
-		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*lost))
+	if cpu := r.Rounds.CPUUse(); cpu.Limit() == measure.CPUsContended {
+		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*cpu.Lost))
 	}
 	for _, in := range r.Incidents {
 		switch in.Kind {

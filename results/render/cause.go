@@ -213,7 +213,7 @@ func quotaFix(run *results.Run, readings measure.Readings) string {
 // CPU time that it was denied. It returns 0 if no round was throttled.
 func cpusToAvoidThrottling(rounds measure.Rounds, hostCPUs int) (cpus float64) {
 	for _, r := range rounds {
-		if cpu := r.System.CPU; cpu != nil && cpu.Throttled >= measure.CPUContentionLow {
+		if cpu := r.System.CPU; cpu != nil && cpu.Throttled >= measure.CPUNoise {
 			needed := cpu.Own*float64(hostCPUs) + cpu.Throttled
 			cpus = max(cpus, needed)
 		}

@@ -128,7 +128,7 @@ func formatMedians(change results.Change) (before, now string) {
 func (c Comparison) warningsPart() page.Part {
 	var warnings, contended []string
 	for _, candidate := range c.Candidates {
-		if candidate.CPUContention >= measure.CPUContentionLow {
+		if candidate.CPUContention >= measure.CPUNoise {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
 		if len(candidate.Unmatched) > 0 {

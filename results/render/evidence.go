@@ -86,15 +86,17 @@ func semaphoreEvidence(s *cause.Stats) []string {
 
 // cpuEvidence lists the signs of CPU contention that are high enough to matter.
 func cpuEvidence(s *cause.Stats) (evidence []string) {
-	add := func(share, minShare float64, format string) {
-		if share >= minShare {
+	add := func(share float64, format string) {
+		if share >= measure.CPUNoise {
 			evidence = append(evidence, fmt.Sprintf(format, 100*share))
 		}
 	}
-	add(s.Lost, measure.CPUContentionLow, "tasks waited for a CPU %.0f%% of the time")
-	add(s.Quota, measure.CPUContentionLow, "a CPU quota throttled this process %.0f%% of the time")
-	add(s.Steal, measure.CPUContentionLow, "CPU steal time was %.0f%%")
-	add(s.CPUBusy, cause.CPUBusy, "the CPUs were %.0f%% busy")
+	add(s.CPU.Lost, "tasks waited for a CPU %.0f%% of the time")
+	add(s.CPU.Throttled, "a CPU quota throttled this process %.0f%% of the time")
+	add(s.CPU.Steal, "CPU steal time was %.0f%%")
+	if (measure.CPUUse{Busy: s.CPU.Busy}).Limit() >= measure.CPUsBusy {
+		add(s.CPU.Busy, "the CPUs were %.0f%% busy")
+	}
 	return evidence
 }
 

@@ -107,7 +107,7 @@ func awaitProgress(ctx context.Context, done <-chan struct{}, sample func() ioAc
 func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], others ...int) error {
 	cpu := startCPUSampler()
 	last, hung := awaitProgress(ctx, p.Exited, sampleActivity(t, append(others, p.PID())...))
-	cpuLost := cpu.Stop().CPULost()
+	cpuUse := cpu.Stop().CPUUse()
 	if !hung {
 		return nil
 	}
@@ -115,7 +115,7 @@ func awaitWorker[E any](ctx context.Context, t *target, p *worker.Process[E], ot
 	if last.blocked || last.inFlight {
 		err = fmt.Errorf("%w, and writes are %w", err, p.Blocked())
 	}
-	return discountCPUWait(err, cpuLost)
+	return discountCPUWait(err, cpuUse)
 }
 
 // testWrite makes a small synced write on t, and returns an error only if t is hung. A write that fails still

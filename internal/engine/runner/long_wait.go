@@ -30,13 +30,12 @@ func startCPUSampler(pids ...int) *sampling.Sampler {
 	return sampling.StartSampler(noDevice, pids...)
 }
 
-// discountCPUWait wraps a timeout in errCPUContention if cpuLost, the fraction of CPU time lost to
-// contention, is large. A worker that was blocked in the kernel needed no CPU, so its timeout is returned
-// unchanged, as is any other error.
-func discountCPUWait(err error, cpuLost float64) error {
-	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpuLost >= measure.CPUContentionHigh {
+// discountCPUWait wraps a timeout in errCPUContention if the CPUs were contended. A worker that was blocked in
+// the kernel needed no CPU, so its timeout is returned unchanged, as is any other error.
+func discountCPUWait(err error, cpu measure.CPUUse) error {
+	if errors.Is(err, worker.ErrTimeout) && !errors.Is(err, worker.ErrBlocked) && cpu.Limit() == measure.CPUsContended {
 		return fmt.Errorf("%w (%.0f%% of the time), so the cause may be the volume or the CPU (%w)",
-			errCPUContention, 100*cpuLost, err)
+			errCPUContention, 100*cpu.Lost, err)
 	}
 	return err
 }

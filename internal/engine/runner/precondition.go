@@ -40,7 +40,7 @@ func (r *session) preconditionTarget(ctx context.Context, t *target) error {
 	timeout := worker.StallTimeout + units.FromSeconds(float64(bytes)/minPreconditionRate)
 	_, err := fillTask.Call(ctx, "precondition", in, worker.Timeouts{Total: timeout, Idle: worker.StallTimeout})
 	elapsed := time.Since(start)
-	err = discountCPUWait(err, sampler.Stop().CPULost())
+	err = discountCPUWait(err, sampler.Stop().CPUUse())
 	r.deadline = r.deadline.Add(elapsed)
 	if slices.Contains(t.Facts.MountOptions, "discard") {
 		r.warn("%s is mounted with discard, so preconditioning may have no effect", t)

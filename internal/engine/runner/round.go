@@ -97,7 +97,7 @@ func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent],
 		s.peakMemory = max(s.peakMemory, m.Event.PeakMemory)
 		aborted = aborted || m.Event.Aborted
 	})
-	err = discountCPUWait(err, sampler.Stop().CPULost())
+	err = discountCPUWait(err, sampler.Stop().CPUUse())
 	if err == nil && aborted {
 		return probes.ErrAborted
 	}

@@ -19,6 +19,7 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
 // The reserve is enforced on every target.
@@ -133,8 +134,8 @@ func TestRoundErrors(t *testing.T) {
 		halts    bool // no other step runs afterwards
 	}{
 		{"hang", worker.ErrTimeout, results.Stalled, results.Fail, true},
-		{"timeout under CPU contention", discountCPUWait(worker.ErrTimeout, 0.98), results.ToolError, results.Inconclusive, true},
-		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), 0.98), results.Stalled, results.Fail, true},
+		{"timeout under CPU contention", discountCPUWait(worker.ErrTimeout, measure.CPUUse{Lost: 0.98}), results.ToolError, results.Inconclusive, true},
+		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), measure.CPUUse{Lost: 0.98}), results.Stalled, results.Fail, true},
 		{"I/O error", &worker.Error{Kind: worker.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
 		{"no space", &worker.Error{Kind: worker.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"out of memory", errOutOfMemory, results.OutOfMemory, results.Inconclusive, false},

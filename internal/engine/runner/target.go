@@ -75,7 +75,7 @@ func (r *session) eachTarget(activity string, do func(*target) error) error {
 	for _, t := range r.targets {
 		sampler := startCPUSampler()
 		err := do(t)
-		err = discountCPUWait(err, sampler.Stop().CPULost())
+		err = discountCPUWait(err, sampler.Stop().CPUUse())
 		switch {
 		case err == nil:
 			continue

@@ -62,7 +62,7 @@ func TestCPULost(t *testing.T) {
 		"no PSI, busy machine":      {measure.SystemStats{CPU: &measure.CPU{Busy: 1, Own: .1}}, .9},
 		"no PSI, half-idle machine": {measure.SystemStats{CPU: &measure.CPU{Busy: .5}}, 0},
 	} {
-		if got := tt.context.CPULost(); math.Abs(got-tt.want) > 1e-9 {
+		if got := tt.context.CPUUse().Lost; math.Abs(got-tt.want) > 1e-9 {
 			t.Errorf("%s: CPULost() = %v, want %v", name, got, tt.want)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/cause"
 )
 
 const (
@@ -172,7 +171,7 @@ func (r cellResult) void() bool {
 	}
 	worst := slices.Max(r.outcomes())
 	missedWithSpareCPUs := slices.ContainsFunc(r.runs, func(run clusterResult) bool {
-		return run.outcome() == worst && run.CPUBusy < cause.CPUSaturated
+		return run.outcome() == worst && run.CPUBusy < voidCPUBusy
 	})
 	controlStalled := r.control.lost() || r.control.Load.MaxAck >= maxControlAck
 	return controlStalled || !missedWithSpareCPUs
@@ -229,3 +228,7 @@ func printScores(out io.Writer, cells []cellResult) {
 		}
 	}
 }
+
+// voidCPUBusy is the CPU utilization from which a run cannot show a fault of the volume. It is a part of the
+// published protocol, and so does not follow the rules under test.
+const voidCPUBusy = 0.9
