@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/metrics"
+	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/nats/testcluster"
@@ -185,6 +186,8 @@ func (m *targetMonitor) runCommand(
 		m.err = err
 	case errno != 0: // nats-server does not log this error
 		m.err = writeError{detail: reply.Error, errno: errno}
+	case corruption.Is(errors.New(reply.Error)):
+		m.err = errors.New(reply.Error)
 	case reply.Error == "" && !reply.Skipped:
 		*times = append(*times, commandTime{end: end, latency: reply.End.Sub(reply.Begin)})
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/nats/testcluster"
 	"storebench/results/measure"
@@ -84,6 +85,31 @@ func (rc *raftCluster) loggedWriteError() error {
 		}
 	}
 	return nil
+}
+
+// loggedCorruption returns an error if only the server on the volume logged wrong data. If a server on tmpfs
+// did too, the cause is a bug of nats-server.
+func loggedCorruption(logs [testcluster.Size][]serverlog.Event) (err error) {
+	for server, events := range logs {
+		var log corruption.Log
+		for _, e := range events {
+			log.Add(testcluster.FormatEvent(e))
+		}
+		if server == targetServer {
+			err = log.Err()
+		} else if log.Err() != nil {
+			return nil
+		}
+	}
+	return err
+}
+
+// logs returns the storage-related events of each server, in order.
+func (rc *raftCluster) logs() (logs [testcluster.Size][]serverlog.Event) {
+	for i, n := range rc.cluster.Nodes() {
+		logs[i] = n.Log(time.Time{})
+	}
+	return logs
 }
 
 // writeError is a failed write of a server, with its errno.

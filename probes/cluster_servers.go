@@ -81,7 +81,7 @@ func (s clusterSpec) withRunningCluster(
 	}
 	closeErr := rc.close(ctx) // completes the logs
 	rc.attachLog(rounds)
-	return rounds, joinErrors(err, rc.loggedWriteError(), closeErr)
+	return rounds, joinErrors(err, rc.loggedWriteError(), loggedCorruption(rc.logs()), closeErr)
 }
 
 // setupTimedOut reports whether r is a round of the setup that did not finish.

@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/activity"
 	"storebench/internal/metrics"
+	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -48,7 +49,7 @@ func (p *LastChecksum) Info() Info {
 		},
 		Footprint: Footprint{Bytes: stored + files*fileBlockBytes + serverBytes, Files: files + serverFiles},
 		Memory:    2 * stored,                                   // the cold and the warm read
-		Overhead:  2*grace + closeTimeout + prefillTime(stored), // the cold and the warm read each get a grace
+		Overhead:  3*grace + closeTimeout + prefillTime(stored), // a grace for each read, and to verify
 
 		BoundedSyncs: stored <= sequentialSyncBytes,
 		NeedsCanary:  p.Concurrency <= maxCanaryQueueOps && stored <= maxCanaryQueueBytes,
@@ -69,6 +70,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error
 		disk:           measure.NewRecorder(1, env.Duration),
 		coldReads:      env.Meter.Counter(activity.Operations, 1),
 	}
+	err = r.noteWritten()
 	stopCounter := r.coldReads.Start()
 	const (
 		discard = false
@@ -89,6 +91,9 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error
 	stats.Semaphore = toSemaphoreWaits(r.waits)
 
 	round := r.round(stats)
+	if err == nil {
+		err = r.verifyBlocks(ctx)
+	}
 	round.Warnings = s.warnings()
 	return measure.Rounds{round}, joinErrors(err, s.close(ctx))
 }
@@ -136,8 +141,9 @@ func (p *LastChecksum) createStores(ctx context.Context, env *Env, s *storeSet) 
 
 // checksumReader reads the checksums of all stores concurrently and records the latencies.
 type checksumReader struct {
-	stores []*natsfs.Store
-	dir    string // holds the stores' files
+	stores  []*natsfs.Store
+	dir     string    // holds the stores' files
+	written [][8]byte // the last checksum of each store
 
 	semaphoreStats func() natsfs.SemaphoreStats // reads the server's I/O semaphore counters
 	waits          natsfs.SemaphoreStats        // during the measured cold reads
@@ -151,6 +157,26 @@ type checksumReader struct {
 	cold           *measure.Recorder
 	disk           *measure.Recorder // the cold minus the warm latency
 	coldReads      activity.Counter
+}
+
+// noteWritten reads the checksums while the page cache still has the blocks as they were written.
+func (r *checksumReader) noteWritten() error {
+	for _, store := range r.stores {
+		sum, err := store.LastChecksum()
+		if err != nil {
+			return err
+		}
+		r.written = append(r.written, sum)
+	}
+	return nil
+}
+
+// verifyBlocks verifies the messages of the stores, which have been evicted since they were written.
+func (r *checksumReader) verifyBlocks(ctx context.Context) error {
+	runtime.GC() // so that the blocks reuse the memory of the last reads
+	return verifyEach(ctx, len(r.stores), func(i int) error {
+		return r.stores[i].Verify(1, r.stores[i].State().LastSeq)
+	})
 }
 
 // readColdAndWarm drops the page cache and reads all checksums twice. measured is false during
@@ -218,10 +244,13 @@ func (r *checksumReader) readAll(ctx context.Context) ([]time.Duration, error) {
 	for i, store := range r.stores {
 		go func() {
 			<-startGate
-			if _, err := store.LastChecksum(); err != nil {
-				failed <- err
-			}
+			sum, err := store.LastChecksum()
 			latencies[i].Store(int64(time.Since(start)))
+			if err != nil {
+				failed <- err
+			} else if sum != r.written[i] {
+				failed <- fmt.Errorf("%w: the last checksum of store %d changed", corruption.Err, i)
+			}
 			done <- struct{}{}
 		}()
 	}

@@ -2,7 +2,6 @@ package probes
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -93,7 +92,7 @@ func (p *Startup) timeAssetSample(
 ) (_ startupSeconds, err error) {
 	config := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
 	node := &restartNode{assetSample: sample, config: config, dir: dir, key: stores.key}
-	defer func() { err = errors.Join(err, node.close(ctx)) }()
+	defer func() { err = joinErrors(err, node.close(ctx)) }()
 	if err := node.build(ctx); err != nil {
 		return startupSeconds{}, err
 	}
@@ -105,11 +104,14 @@ func (p *Startup) timeAssetSample(
 	sampler := sampling.StartSampler(noDevice)
 	err = node.start(ctx)
 	stats, elapsed := sampler.Lap()
+	if err != nil {
+		return startupSeconds{}, err
+	}
 	seconds := startupSeconds{cold: elapsed.Seconds() * sample.scale(p.Workload)}
 	if stats.CPU != nil {
 		seconds.cached = seconds.cold * min(1, stats.CPU.Used)
 	}
-	return seconds, err
+	return seconds, node.verify()
 }
 
 // restartNode is a server that is filled, stopped cleanly and started again on one directory.
@@ -176,22 +178,38 @@ func (n *restartNode) start(ctx context.Context) error {
 	return n.eachGroup(ctx, 1, n.server.StartGroup)
 }
 
+// verify checks that the server has recovered each stream with its message.
+func (n *restartNode) verify() error {
+	for i := range n.streams {
+		store, err := n.server.Stream(natsfs.StreamConfig{Name: streamName(i)})
+		if err != nil {
+			return err
+		}
+		if err := store.Verify(1, 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // openServer starts the server, which recovers any existing streams.
 func (n *restartNode) openServer(ctx context.Context) (err error) {
 	n.server, err = startServer(ctx, n.config, n.dir, n.key)
 	return err
 }
 
-// close stops the server. It returns ErrAborted if that takes longer than closeTimeout.
+// close stops the server. It returns ErrAborted if that takes longer than closeTimeout, and any corruption
+// that the server has logged.
 func (n *restartNode) close(ctx context.Context) error {
 	if n.server == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
+	logged := n.server.LoggedCorruption()
 	if n.server.Close(ctx) != nil {
-		return ErrAborted
+		return joinErrors(logged, ErrAborted)
 	}
 	n.server = nil
-	return nil
+	return logged
 }

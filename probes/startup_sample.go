@@ -3,6 +3,7 @@ package probes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
 	"storebench/probes/internal/blocking"
@@ -65,8 +67,17 @@ func sampleGroupBytes(groups []sampleGroup) float64 {
 
 // sampleStore is one closed store of a sample.
 type sampleStore struct {
-	dir    string
-	config natsfs.StoreConfig
+	dir      string
+	config   natsfs.StoreConfig
+	messages uint64
+}
+
+// checkCount returns an error unless all messages were found. nats-server drops damaged messages silently.
+func (s sampleStore) checkCount(found uint64) error {
+	if found == s.messages {
+		return nil
+	}
+	return fmt.Errorf("%w: stream %q has %d of its %d messages", corruption.Err, s.config.Name, found, s.messages)
 }
 
 // storeOp is what a starting server does with one store.
@@ -78,7 +89,7 @@ func openClean(s sampleStore) error {
 	if err != nil {
 		return err
 	}
-	return store.Abandon()
+	return errors.Join(s.checkCount(store.State().Msgs), store.Abandon())
 }
 
 // openCrashed deletes the index of a store and opens it, which reads every block. After a crash, an outdated
@@ -99,11 +110,13 @@ func scanStore(s sampleStore) error {
 	}
 	reader := store.NewReader(">")
 	reader.Seek(1)
-	for {
+	for found := uint64(0); ; found++ {
 		seq, _, err := reader.Next()
-		atEnd := seq == 0
-		if err != nil || atEnd {
+		if err != nil {
 			return errors.Join(err, store.Abandon())
+		}
+		if seq == 0 { // the end
+			return errors.Join(s.checkCount(found), store.Abandon())
 		}
 	}
 }
@@ -226,6 +239,7 @@ func (s *storeSampler) buildStore(
 	}
 	keys := (messages + messagesPerKey - 1) / messagesPerKey // rounded up
 	err = fillKeysInTurn(ctx, store, messages, keys, g.Size)
+	sample.messages = store.State().Msgs
 	return sample, errors.Join(err, store.Close())
 }
 

@@ -80,8 +80,10 @@ func streamSubject(i int) string { return fmt.Sprintf("%s.%d", subjectPrefix, i)
 // warnings returns the server's warnings. It omits those of the startup, which concern the configuration.
 func (s *storeSet) warnings() []string { return serverWarnings(s.server, s.startupWarnings, s.dir) }
 
-// close closes the standalone stores and the server. It returns ErrAborted after closeTimeout.
-func (s *storeSet) close(ctx context.Context) error {
+// close closes the standalone stores and the server. It returns ErrAborted after closeTimeout, and
+// any corruption that the server has logged.
+func (s *storeSet) close(ctx context.Context) (err error) {
+	defer func() { err = joinErrors(err, s.server.LoggedCorruption()) }()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	closed := make(chan error, 1)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -22,7 +21,7 @@ import (
 
 // Throughput writes files of the size of a message block and syncs each, to measure the disk rather than the
 // page cache. It then reads the files back, oldest first, because a cache below the file system is least
-// likely to hold those.
+// likely to hold those. Finally, it verifies what it has read.
 type Throughput struct {
 	// Overwrite reuses the blocks of a few files, instead of truncating the files and allocating new blocks.
 	Overwrite bool
@@ -63,7 +62,7 @@ func (p *Throughput) Info() Info {
 			metrics.TotalThroughputShare, metrics.WarmupWait,
 		},
 		Footprint:    Footprint{Bytes: files * sequentialSyncBytes, Files: files},
-		Overhead:     grace + readGrace, // for the writes, and for the reads
+		Overhead:     grace + readGrace + grace, // for the writes, the reads and their verification
 		BoundedSyncs: true,
 		NeedsCanary:  true,
 	}
@@ -96,20 +95,34 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	}
 	sampler := env.StartSampler()
 	start := time.Now()
-	rate, err := readThroughput(ctx, env, ring.oldestFirst(), os.Open)
+	readers := newFileReaders(env, os.Open)
+	rate, err := readThroughput(ctx, env, ring.oldestFirst(), readers)
 	stats := sampler.Stop()
 	if readAnything := rate > 0; readAnything {
 		read := measure.Value(metrics.ReadThroughput, rate)
 		rounds = append(rounds, measure.NewRound(start, time.Since(start), stats, read))
 	}
-	return rounds, err
+	if err != nil {
+		return rounds, err
+	}
+	filesRead := int(readers.bytes.Load() / sequentialSyncBytes)
+	return rounds, ring.verify(ctx, filesRead, readers.buffers[:sequentialChunk])
 }
+
+// randomChunk is the data of one write, with its seed for randdata.Matches.
+type randomChunk struct {
+	data []byte
+	seed uint64
+}
+
+// fillChunk overwrites data with new random bytes.
+func fillChunk(data []byte) randomChunk { return randomChunk{data: data, seed: randdata.Fill(data)} }
 
 // chunkSource generates random chunks while its writer waits for the volume, so that generating them does not
 // lower the throughput.
 type chunkSource struct {
-	fresh  chan []byte // chunks with new data
-	used   chan []byte // chunks to refill
+	fresh  chan randomChunk // chunks with new data
+	used   chan []byte      // chunks to refill
 	closed chan struct{}
 }
 
@@ -117,12 +130,12 @@ type chunkSource struct {
 func newChunkSource() *chunkSource {
 	const chunks = 2 * chunksPerFile
 	s := &chunkSource{
-		fresh:  make(chan []byte, chunks),
+		fresh:  make(chan randomChunk, chunks),
 		used:   make(chan []byte, chunks),
 		closed: make(chan struct{}),
 	}
 	for range chunks {
-		s.fresh <- randdata.New(sequentialChunk)
+		s.fresh <- fillChunk(make([]byte, sequentialChunk))
 	}
 	go s.refill()
 	return s
@@ -133,23 +146,22 @@ func (s *chunkSource) refill() {
 	for {
 		select {
 		case chunk := <-s.used:
-			randdata.Fill(chunk)
-			s.fresh <- chunk
+			s.fresh <- fillChunk(chunk)
 		case <-s.closed:
 			return
 		}
 	}
 }
 
-// writeTo writes one new chunk to file.
-func (s *chunkSource) writeTo(file *os.File) error {
+// writeTo writes one new chunk to file, and returns its seed.
+func (s *chunkSource) writeTo(file *os.File) (uint64, error) {
 	select {
 	case chunk := <-s.fresh:
-		_, err := file.Write(chunk)
-		s.used <- chunk
-		return err
+		_, err := file.Write(chunk.data)
+		s.used <- chunk.data
+		return chunk.seed, err
 	case <-s.closed:
-		return ErrAborted
+		return 0, ErrAborted
 	}
 }
 
@@ -160,7 +172,8 @@ type fileRing struct {
 	*Throughput
 	env     *Env
 	chunks  *chunkSource
-	written int // number of files written, including those that have been replaced
+	written int                                       // number of files written, including those that have been replaced
+	seeds   [maxThroughputFiles][chunksPerFile]uint64 // of the chunks that each file holds
 }
 
 // path returns the path of file n, counted from 0 in the order of writing.
@@ -188,10 +201,12 @@ func (r *fileRing) writeNext() (_ time.Duration, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	for range chunksPerFile {
-		if err := r.chunks.writeTo(file); err != nil {
+	for i := range chunksPerFile {
+		seed, err := r.chunks.writeTo(file)
+		if err != nil {
 			return 0, err
 		}
+		r.seeds[r.written%r.fileCount()][i] = seed
 		r.env.Canary.NoteProgress()
 	}
 	begin := time.Now()
@@ -201,6 +216,19 @@ func (r *fileRing) writeNext() (_ time.Duration, err error) {
 	// A growing page cache would make the writes wait for memory reclaim in a small container.
 	_ = volume.EvictCache(file) // the reads evict again, and report an error
 	return latency, err
+}
+
+// verify compares up to count of the oldest files with what was written. The files were evicted before they
+// were read, so the page cache holds only what the volume returned. buffer has the size of a chunk.
+func (r *fileRing) verify(ctx context.Context, count int, buffer []byte) error {
+	kept := min(r.written, r.fileCount())
+	return verifyEach(ctx, min(count, kept), func(i int) error {
+		n := r.written - kept + i
+		seeds := r.seeds[n%r.fileCount()]
+		return verifyFile(r.env, r.path(n), sequentialSyncBytes, buffer, func(offset int, data []byte) bool {
+			return randdata.Matches(data, seeds[offset/sequentialChunk])
+		})
+	})
 }
 
 // measureWrites writes files for one round, and returns the throughput and the latency of the syncs.
@@ -261,21 +289,13 @@ func (w *writeProgress) sustainedRate(elapsed time.Duration) float64 {
 //
 // A throttle may let a short burst pass, so the readers start over if the files run out early. A cache may
 // serve those later passes, so they are only allowed to lower the result.
-func readThroughput(
-	ctx context.Context, env *Env, paths []string, open func(string) (*os.File, error),
-) (rate float64, err error) {
+func readThroughput(ctx context.Context, env *Env, paths []string, readers *fileReaders) (rate float64, err error) {
 	if len(paths) == 0 {
 		return 0, nil
 	}
 	readTime := env.Duration / 4
 	ctx, cancel := context.WithTimeoutCause(ctx, readTime+readGrace, ErrAborted)
 	defer cancel()
-	readers := &fileReaders{
-		open:    open,
-		canary:  env.Canary,
-		buffers: randdata.New(throughputReaders * sequentialChunk),
-		counter: env.Meter.Counter(activity.BytesRead, sequentialChunk),
-	}
 	stopCounter := readers.counter.Start()
 	defer stopCounter()
 
@@ -309,6 +329,15 @@ type fileReaders struct {
 	bytes   atomic.Int64 // read so far
 }
 
+func newFileReaders(env *Env, open func(string) (*os.File, error)) *fileReaders {
+	return &fileReaders{
+		open:    open,
+		canary:  env.Canary,
+		buffers: randdata.New(throughputReaders * sequentialChunk),
+		counter: env.Meter.Counter(activity.BytesRead, sequentialChunk),
+	}
+}
+
 // readUntil reads files in order, each at most once. After the deadline, a reader finishes its file and
 // stops. Files are always read in full, because the bytes that the kernel had read ahead would otherwise go
 // uncounted.
@@ -338,7 +367,7 @@ func (r *fileReaders) readFile(path string, buffer []byte) error {
 	}
 	defer file.Close()
 	for range chunksPerFile {
-		if _, err := io.ReadFull(file, buffer); err != nil {
+		if err := readWritten(file, buffer); err != nil {
 			return err
 		}
 		r.bytes.Add(sequentialChunk)

@@ -78,7 +78,7 @@ func timeReads(t *testing.T, ring *fileRing, first, again time.Duration) (rate f
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		bytesPerSecond, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), func(path string) (*os.File, error) {
+		readers := newFileReaders(ring.env, func(path string) (*os.File, error) {
 			latency := first
 			mu.Lock()
 			if slices.Contains(names, filepath.Base(path)) {
@@ -89,6 +89,7 @@ func timeReads(t *testing.T, ring *fileRing, first, again time.Duration) (rate f
 			time.Sleep(latency)
 			return os.Open(path)
 		})
+		bytesPerSecond, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), readers)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +128,7 @@ func TestReadsAreCold(t *testing.T) {
 		t.Fatal(err)
 	}
 	ring.env.Duration = 0 // one pass
-	_, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), func(path string) (*os.File, error) {
+	readers := newFileReaders(ring.env, func(path string) (*os.File, error) {
 		file, err := os.Open(path)
 		if err != nil {
 			return nil, err
@@ -138,6 +139,7 @@ func TestReadsAreCold(t *testing.T) {
 		}
 		return file, err
 	})
+	_, err := readThroughput(t.Context(), ring.env, ring.oldestFirst(), readers)
 	if err != nil {
 		t.Fatal(err)
 	}

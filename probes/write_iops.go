@@ -1,6 +1,7 @@
 package probes
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -15,7 +16,7 @@ import (
 )
 
 // WriteIOPS saturates the volume with small writes that bypass the page cache, like fio with
-// --rw=randwrite --bs=4k --direct=1.
+// --rw=randwrite --bs=4k --direct=1. It then verifies the file.
 type WriteIOPS struct{}
 
 // queueDepth is the number of writes in flight.
@@ -34,7 +35,7 @@ func (*WriteIOPS) Info() Info {
 	return Info{
 		Metrics:      []metrics.Metric{metrics.WriteIOPS, metrics.IOPSShare, metrics.DirectWrite},
 		Footprint:    Footprint{Bytes: directFileSize, Files: 1},
-		Overhead:     2*grace + prefillTime(directFileSize),
+		Overhead:     3*grace + prefillTime(directFileSize),
 		BoundedSyncs: true,
 		// A stall barely lowers the IOPS of the median round, so the canary has to detect it. While
 		// writes complete, NoteProgress keeps the canary out of the queue.
@@ -45,7 +46,8 @@ func (*WriteIOPS) Info() Info {
 
 // Run implements Probe.
 func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires.
+	// The Go runtime aligns a buffer of this size to a page, as direct I/O requires. Each write goes
+	// through its own part of data, which thus stays a copy of the file.
 	data := randdata.New(directFileSize)
 	file, direct, err := createDirectFile(filepath.Join(env.Dir, "blocks"), data)
 	if err != nil {
@@ -56,9 +58,10 @@ func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	start := time.Now().Add(env.Warmup)
 	out, runErr := load.Run(ctx, env.closedLoop(queueDepth), func(worker int, n int64) error {
 		defer env.Canary.NoteProgress()
-		block := data[worker*directBlock:][:directBlock]
+		offset := directOffset(worker, n)
+		block := data[offset:][:directBlock]
 		randdata.Fill(block)
-		if _, err := file.WriteAt(block, directOffset(worker, n)); err != nil {
+		if _, err := file.WriteAt(block, offset); err != nil {
 			return err
 		}
 		if direct {
@@ -82,7 +85,21 @@ func (*WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 		round.Warnings = []string{"this file system has no direct I/O, so each write was followed by an fsync, " +
 			"and the volume may deliver more IOPS"}
 	}
-	return measure.Rounds{round}, joinErrors(runErr, outErr)
+	if err := joinErrors(runErr, outErr); err != nil {
+		return measure.Rounds{round}, err
+	}
+	return measure.Rounds{round}, verifyEach(ctx, 1, func(int) error { return verifyCopy(env, file.Name(), data) })
+}
+
+// verifyCopy reads a file of the round from the volume, and compares it with want.
+func verifyCopy(env *Env, path string, want []byte) error {
+	if _, err := evictDir(env.Dir); err != nil {
+		return err
+	}
+	buffer := make([]byte, 256<<10)
+	return verifyFile(env, path, len(want), buffer, func(offset int, data []byte) bool {
+		return bytes.HasPrefix(want[offset:], data)
+	})
 }
 
 // createDirectFile creates and syncs a file with the given data, and opens it for direct I/O. If the file
@@ -109,7 +126,7 @@ func createDirectFile(name string, data []byte) (file *os.File, direct bool, err
 }
 
 // directOffset returns the file offset of operation n. The workers start at evenly spaced positions, and
-// move through the file in strides.
+// move through the file in strides. No two workers share a block, so its last write is known.
 func directOffset(worker int, n int64) int64 {
 	const stride = 37 // coprime with directOffsets
 	first := int64(worker) * directOffsets / queueDepth

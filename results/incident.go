@@ -22,6 +22,7 @@ type IncidentKind string
 const (
 	Stalled       IncidentKind = "stalled"        // the volume hung: it completed no I/O for the stall timeout
 	VolumeError   IncidentKind = "error"          // the volume returned an I/O error, or crashed a server
+	Corruption    IncidentKind = "corruption"     // the volume returned wrong data
 	ToolError     IncidentKind = "tool-error"     // another error, not caused by the volume
 	OutOfMemory   IncidentKind = "out-of-memory"  // the kernel killed a worker or a test server
 	Full          IncidentKind = "full"           // free space fell to the reserve, or ran out
@@ -34,6 +35,9 @@ const (
 	Aborted       IncidentKind = "aborted"        // a round was aborted with writes in flight
 	SlowOperation IncidentKind = "slow-operation" // an unmeasured operation took seconds
 )
+
+// VolumeFaults are the incidents that fail a volume.
+var VolumeFaults = []IncidentKind{Stalled, VolumeError, Corruption}
 
 // HasIncident reports whether there is an incident of one of the kinds.
 func (r *Recording) HasIncident(kinds ...IncidentKind) bool {

@@ -72,7 +72,7 @@ concurrency. That workload also sets the block size of lastChecksum and the
 subjects of WriteFullState. Each round measures all cells.
 
 There is no verdict. Exit codes: 0 done, 1 tool error or nothing measured,
-2 usage, 3 the volume hung or returned an error, 130 interrupted.
+2 usage, 3 the volume hung or returned an error or wrong data, 130 interrupted.
 
 Guide: docs/benchmark.md`,
 		Example: `  # The five operations at concurrency 1, 8 and 64

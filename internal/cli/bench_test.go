@@ -81,6 +81,7 @@ func TestBenchExitCode(t *testing.T) {
 		{results.Full, []float64{100}, exitTool},
 		{results.Stalled, []float64{100}, exitFail},
 		{results.VolumeError, nil, exitFail},
+		{results.Corruption, nil, exitFail},
 		{results.Interrupted, []float64{100}, exitInterrupted},
 	} {
 		bench := runtest.Bench([]results.Settings{{Concurrency: 1}},

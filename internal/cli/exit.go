@@ -112,7 +112,7 @@ func benchExitError(b *results.Bench) error {
 	switch {
 	case b.HasIncident(results.Interrupted):
 		return codeError(exitInterrupted)
-	case b.HasIncident(results.Stalled, results.VolumeError):
+	case b.HasIncident(results.VolumeFaults...):
 		return codeError(exitFail)
 	case b.HasIncident(results.ToolError, results.OutOfMemory, results.Full), nothingMeasured:
 		return codeError(exitTool)

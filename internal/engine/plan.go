@@ -101,7 +101,7 @@ func (p *planner) runTrials(ctx context.Context, compareSync bool) {
 
 // endingIncidents are the incidents after which no trial may run. Any other kind may be the effect of an
 // overload.
-var endingIncidents = []results.IncidentKind{results.Stalled, results.VolumeError, results.Full, results.Interrupted}
+var endingIncidents = append([]results.IncidentKind{results.Full, results.Interrupted}, results.VolumeFaults...)
 
 // hasEnded reports whether a trial had one of the endingIncidents. The plan records no other incidents.
 func (p *planner) hasEnded() bool { return len(p.plan.Incidents) > 0 }

@@ -244,6 +244,7 @@ func TestPlanOutcomes(t *testing.T) {
 		{"no preflight", func(v *fakeVolume) { v.trialError = errors.New("E1") }, results.Inconclusive, false, true},
 		{"a trial hangs", inTrials(results.Stalled), results.Fail, false, false},
 		{"an I/O error in a trial", inTrials(results.VolumeError), results.Fail, false, false},
+		{"wrong data in a trial", inTrials(results.Corruption), results.Fail, false, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := largeVolume()

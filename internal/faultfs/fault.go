@@ -112,6 +112,7 @@ func BlockForms() []string {
 //	full after 10MB: fail further writes with ENOSPC
 //	readonly [after 10s]: fail all modifications with EROFS
 //	fsyncdir nothing: make directory fsync a no-op
+//	flip-bits: flip one bit in each read of at least 64 KiB
 func ParseFaults(texts ...string) ([]Fault, error) {
 	faults := make([]Fault, 0, len(texts))
 	for _, text := range texts {
@@ -169,6 +170,7 @@ func init() { // avoids an initialization cycle: some parsers call parse
 		"error":        parseError,
 		"hang":         parseHang,
 		"drop-flushes": parseDropFlushes,
+		"flip-bits":    parseFlipBits,
 		"full":         parseFull,
 		"readonly":     parseReadOnly,
 	}
@@ -307,6 +309,13 @@ func parseDropFlushes(w []string) (spec, error) {
 		return nil, errSyntax
 	}
 	return skip{on: opFlush}, nil
+}
+
+func parseFlipBits(w []string) (spec, error) {
+	if len(w) != 1 {
+		return nil, errSyntax
+	}
+	return flipBits{}, nil
 }
 
 // parseFull parses "full after 10MB".

@@ -205,10 +205,27 @@ func (h *fileHandle) PassthroughFd() (int, bool) { return -1, false }
 
 // Read reads from the backing file.
 func (h *fileHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	if err := h.interceptor.intercept(operation{op: opRead, bytes: int64(len(dest))}); err != nil {
+	err := h.interceptor.intercept(operation{op: opRead, bytes: int64(len(dest))})
+	if errors.Is(err, errFlip) {
+		return h.readFlipped(ctx, dest, off)
+	}
+	if err != nil {
 		return nil, errnoOf(err)
 	}
 	return h.LoopbackFile.Read(ctx, dest, off)
+}
+
+// readFlipped reads from the backing file, and flips a bit in the middle of the data.
+func (h *fileHandle) readFlipped(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	result, errno := h.LoopbackFile.Read(ctx, dest, off)
+	if errno != 0 {
+		return nil, errno
+	}
+	data, status := result.Bytes(dest)
+	if len(data) > 0 {
+		data[len(data)/2] ^= 1
+	}
+	return fuse.ReadResultData(data), syscall.Errno(status)
 }
 
 // Write writes to the backing file.

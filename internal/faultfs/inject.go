@@ -24,6 +24,7 @@ type effect struct {
 	cpu   time.Duration // CPU time that the server spends
 	errno syscall.Errno // returned after the delay
 	skip  bool          // acknowledge without performing the operation
+	flip  bool          // return the data with one bit flipped
 }
 
 // injector is an active fault. It computes effects but never sleeps, so it can be tested without a
@@ -49,6 +50,7 @@ func (c chain) inject(o operation, now time.Duration) effect {
 		sum.delay += e.delay
 		sum.cpu += e.cpu
 		sum.skip = sum.skip || e.skip
+		sum.flip = sum.flip || e.flip
 		if sum.errno == 0 {
 			sum.errno = e.errno
 		}
@@ -298,6 +300,23 @@ func (s skip) String() string {
 
 func (s skip) arm(*rand.Rand) injector {
 	return injectorFunc(func(o operation, _ time.Duration) effect { return effect{skip: o.op == s.on} })
+}
+
+// flipBits is a fault that corrupts large reads. Small files, such as the marker of a scratch directory, stay
+// intact.
+type flipBits struct{}
+
+// minFlippedRead is the size of the smallest read that flipBits corrupts.
+const minFlippedRead = 64 << 10
+
+func (flipBits) appliesTo(k kind) bool { return k == fileKind }
+
+func (flipBits) String() string { return "flip-bits" }
+
+func (flipBits) arm(*rand.Rand) injector {
+	return injectorFunc(func(o operation, _ time.Duration) effect {
+		return effect{flip: o.op == opRead && o.bytes >= minFlippedRead}
+	})
 }
 
 // full is a fault that fails writes with ENOSPC after a number of bytes. Deleting files frees no

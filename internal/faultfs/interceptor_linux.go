@@ -67,8 +67,11 @@ func (g *interceptor) snapshot() Counts {
 // errSkip means that an operation must be acknowledged without being performed.
 var errSkip = errors.New("operation skipped")
 
+// errFlip means that a read must return its data with one bit flipped.
+var errFlip = errors.New("bit flipped")
+
 // intercept delays an operation as the faults require. It returns nil if the caller should perform
-// it, errSkip, or the injected errno.
+// it, errSkip, errFlip, or the injected errno.
 func (g *interceptor) intercept(o operation) error {
 	began := time.Now()
 	e, released := g.decide(o, began)
@@ -85,6 +88,9 @@ func (g *interceptor) intercept(o operation) error {
 		return e.errno
 	}
 	g.counts.add(o)
+	if e.flip {
+		return errFlip
+	}
 	if e.skip {
 		return errSkip
 	}

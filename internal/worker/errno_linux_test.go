@@ -8,17 +8,17 @@ import (
 )
 
 func TestClassifySystemFault(t *testing.T) {
-	for name, fault := range map[string]error{
-		"medium error":               syscall.ENODATA,
-		"target error":               syscall.EREMOTEIO,
-		"transport error":            syscall.ENOLINK,
-		"block layer checksum error": syscall.EILSEQ,
-		"corrupt file system":        syscall.EUCLEAN,
-		"file system checksum error": syscall.EBADMSG,
+	for fault, want := range map[error]Kind{
+		syscall.ENODATA:   KindVolume,     // medium error
+		syscall.EREMOTEIO: KindVolume,     // target error
+		syscall.ENOLINK:   KindVolume,     // transport error
+		syscall.EILSEQ:    KindCorruption, // block layer checksum error
+		syscall.EUCLEAN:   KindCorruption, // corrupt file system
+		syscall.EBADMSG:   KindCorruption, // file system checksum error
 	} {
 		err := fmt.Errorf("round: %w", &fs.PathError{Op: "fsync", Path: "1.blk", Err: fault})
-		if got := Classify(err); got != KindVolume {
-			t.Errorf("%s: Classify(%v) = %q, want %q", name, err, got, KindVolume)
+		if got := Classify(err); got != want {
+			t.Errorf("Classify(%v) = %q, want %q", err, got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/nats/corruption"
 	"storebench/internal/sys/volume"
 )
 
@@ -42,15 +43,16 @@ func CommandError(ctx context.Context, err error) error {
 
 // The causes of a worker's error.
 const (
-	KindUsage  Kind = "usage"  // the directory cannot be used as requested
-	KindVolume Kind = "volume" // the volume returned an I/O error, or crashed a server
-	KindSpace  Kind = "space"  // the volume is full
-	KindTool   Kind = ""       // anything else
+	KindUsage      Kind = "usage"      // the directory cannot be used as requested
+	KindVolume     Kind = "volume"     // the volume returned an I/O error, or crashed a server
+	KindCorruption Kind = "corruption" // the volume returned wrong data
+	KindSpace      Kind = "space"      // the volume is full
+	KindTool       Kind = ""           // anything else
 )
 
 // toWorkerError converts err to the form that is sent to the parent process, with its Kind.
 func toWorkerError(err error) *Error {
-	return &Error{Text: err.Error(), Kind: Classify(err)}
+	return &Error{Text: corruption.Redact(err.Error()), Kind: Classify(err)}
 }
 
 // Classify returns the cause of an error that occurred in this process.
@@ -60,6 +62,8 @@ func Classify(err error) Kind {
 		return KindUsage
 	case IsFull(err), errors.Is(err, ErrReserve):
 		return KindSpace
+	case corruption.Is(err):
+		return KindCorruption
 	}
 	is := func(fault error) bool { return errors.Is(err, fault) }
 	hasVolumeErrno := slices.ContainsFunc(volumeErrnos, is) || slices.ContainsFunc(platformVolumeErrnos, is)

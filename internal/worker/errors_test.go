@@ -42,3 +42,11 @@ func TestClassify(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorOmitsPayload(t *testing.T) {
+	const text = "malformed or corrupt message in 1.blk: sanity check failed (dlen 1 slen 2 rl 3 buf %v)"
+	got := toWorkerError(fmt.Errorf(text, []byte("secret")))
+	if want := fmt.Sprintf(text, "…"); got.Text != want || got.Kind != KindCorruption {
+		t.Errorf("got %q of kind %q, want %q", got.Text, got.Kind, want)
+	}
+}

@@ -106,7 +106,7 @@ func (c *Candidate) failsAgainst(reference *Candidate) bool {
 }
 
 // hadVolumeFault reports whether the volume hung or returned an error, which need not show in any metric.
-func hadVolumeFault(s Source) bool { return s.Run.HasIncident(results.Stalled, results.VolumeError) }
+func hadVolumeFault(s Source) bool { return s.Run.HasIncident(results.VolumeFaults...) }
 
 // isPartial reports whether a run skipped steps, or could not finish one.
 func isPartial(s Source) bool {

@@ -79,7 +79,7 @@ func causeCase(run *results.Run, readings measure.Readings) cause.Case {
 	return cause.Case{Volume: run.Volume, Limits: run.Host.Limits, Readings: readings}
 }
 
-// incidentCause returns the cause of a hang or an I/O error.
+// incidentCause returns the cause of a hang, an I/O error or wrong data.
 func incidentCause(run *results.Run, in results.Incident) cause.Cause {
 	if in.Frozen {
 		return cause.Cause{Name: cause.Blocked}

@@ -33,7 +33,7 @@ type Verdict struct {
 	Durability system.DurabilityState
 	// NoopSyncTested reports that fsyncs could be compared with the I/O requests that they caused.
 	NoopSyncTested bool
-	// Demand is nil if no step ran the workload, or the volume hung.
+	// Demand is nil if no step ran the workload, or the volume hung or returned wrong data.
 	Demand *Demand
 	// Resources holds the headroom of each measured resource that limits the rate, the scarcest first.
 	Resources []Headroom
@@ -59,8 +59,8 @@ func Run(run *results.Run) Verdict {
 	}
 	v.NoopSyncTested = noopSyncTested(run)
 
-	// What was measured before or during a hang is not the volume's capacity.
-	if !run.HasIncident(results.Stalled) {
+	// What was measured before or during a hang is not the volume's capacity, and no load is safe from wrong data.
+	if !run.HasIncident(results.Stalled, results.Corruption) {
 		v.Demand = DemandOf(&run.Recording)
 		v.Resources = resourceHeadrooms(run, v.Findings)
 		v.Headroom = overallHeadroom(run, v.Resources, v.Findings)

@@ -261,7 +261,7 @@ const (
 // rank returns the position of f among the findings of the same status.
 func (f Finding) rank() int {
 	switch {
-	case f.AboutDurability():
+	case f.AboutDurability(), f.IsIncident(results.Corruption):
 		return rankDurability
 	case f.Outcome == Undecided, f.Outcome == Skipped:
 		return rankUndecided

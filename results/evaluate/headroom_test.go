@@ -187,6 +187,7 @@ func TestNoHeadroomAfterUnrelatedFailure(t *testing.T) {
 		"a slow write": missing("block_write.max < 2s", runtest.LatenciesOf(metrics.BlockWrite, slow)),
 		"a backlog":    missing("backlog < 250ms", runtest.Round(measure.Value(metrics.Backlog, 1))),
 		"an I/O error": func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.VolumeError}} },
+		"wrong data":   func(run *results.Run) { run.Incidents = []results.Incident{{Kind: results.Corruption}} },
 	} {
 		for _, throughput := range []float64{30e6, 500e6} {
 			run := capacityRun(t, unchanged, 3000, throughput, 0)

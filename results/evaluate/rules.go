@@ -44,7 +44,7 @@ func Incidents(run *results.Run, incidents []results.Incident) (findings []Findi
 		case results.Rejected, results.StoreFull:
 			f.Outcome = Failed
 			f.Cause = &cause.Cause{Name: cause.ServerError}
-		case results.Stalled, results.VolumeError:
+		case results.Stalled, results.VolumeError, results.Corruption:
 			f.Outcome = Failed
 			f.Cause = new(incidentCause(run, in))
 		}

@@ -153,6 +153,10 @@ func (r Bench) notes() []string {
 // conclusions returns what a benchmark shows. If it compared semaphore sizes, the last sentence recommends a
 // value for max_concurrent_io.
 func (r Bench) conclusions() []string {
+	if r.HasIncident(results.Corruption) {
+		text := incidentTexts[results.Corruption]
+		return []string{withPeriod(text.title + ": " + text.impact), withPeriod(capitalize(text.fix))}
+	}
 	sentences := []string{r.cpuConclusion(), r.semaphoreConclusion()}
 	comparedSemaphores := capacity.MostAffected(r.tables) != nil
 	if comparedSemaphores {

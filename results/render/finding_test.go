@@ -154,7 +154,7 @@ func TestEveryFindingIsDescribed(t *testing.T) {
 	}
 	for _, kind := range []results.IncidentKind{
 		results.OutOfMemory,
-		results.Stalled, results.VolumeError, results.ToolError, results.Full, results.LiveImpact, results.Unresponsive,
+		results.Stalled, results.VolumeError, results.Corruption, results.ToolError, results.Full, results.LiveImpact, results.Unresponsive,
 		results.Rejected, results.StoreFull, results.Interrupted, results.Aborted, results.SlowOperation,
 	} {
 		for _, run := range []*results.Run{baseRun(t), runningClusterRun(t)} {

@@ -103,12 +103,12 @@ func (c Comparison) describeFailures() string {
 	return page.JoinNames(items)
 }
 
-// failureReason returns why a candidate failed. A hang or an I/O error takes precedence over the candidate's
+// failureReason returns why a candidate failed. A fault of the volume takes precedence over the candidate's
 // worst problem, because the reference may have that problem too.
 func failureReason(c *compare.Candidate) string {
 	for _, s := range c.Runs {
 		for _, f := range evaluate.Incidents(s.Run, s.Run.Incidents) {
-			if f.IsIncident(results.Stalled, results.VolumeError) {
+			if f.IsIncident(results.VolumeFaults...) {
 				return describe(s.Run, f).titleWithValue()
 			}
 		}

@@ -17,6 +17,12 @@ var incidentTexts = map[results.IncidentKind]incidentText{
 		impact: "since nats-server 2.14.0 a critical write error stops the affected store",
 		fix:    "check the kernel log (dmesg) for I/O errors, and whether the file system was remounted read-only",
 	},
+	results.Corruption: {
+		title:  "Data corruption",
+		impact: "servers lose acknowledged messages, often without an error, and may not recover their streams",
+		fix: "keep data off this volume; check the kernel log (dmesg), the storage behind the volume " +
+			"and the machine's memory, and confirm a repair with fio --verify=crc32c",
+	},
 	results.Unresponsive: {
 		title:  "The cluster did not set up the workload in time",
 		impact: "clients cannot create streams and consumers; no load ran, so storage, network and CPU cannot be told apart",

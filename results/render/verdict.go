@@ -23,6 +23,8 @@ func (r Check) describeVerdict() string {
 	target := targetName(r.Run)
 	hasDurabilityRisk := v.Durability.Risk() > 0
 	switch {
+	case slices.ContainsFunc(v.Findings, func(f evaluate.Finding) bool { return f.IsIncident(results.Corruption) }):
+		return "This volume returned wrong data, and is not safe for JetStream."
 	case v.Durability == system.NotDurable:
 		return "This volume can lose acknowledged writes, regardless of its speed."
 	case v.Has(evaluate.RulePlatform) && v.Status != results.Fail:

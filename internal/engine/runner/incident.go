@@ -38,6 +38,9 @@ func (r *session) recordAbort(s *step, cause error) {
 func (r *session) recordFailure(ctx context.Context, s *step, err error) {
 	workerErr, fromWorker := errors.AsType[*worker.Error](err)
 	switch {
+	case isCorruption(err):
+		s.stopped = true
+		r.addIncident(results.Corruption, s.Name, s.roundsStarted, workerErr)
 	case errors.Is(err, worker.ErrTimeout), errors.Is(err, errCPUContention):
 		r.halt(s.Name, s.roundsStarted, err)
 	case errors.Is(err, errFormationTimeLimit):
@@ -63,12 +66,20 @@ func (r *session) recordFailure(ctx context.Context, s *step, err error) {
 	}
 }
 
+// isCorruption reports whether a worker found that the volume returned wrong data.
+func isCorruption(err error) bool {
+	workerErr, fromWorker := errors.AsType[*worker.Error](err)
+	return fromWorker && workerErr.Kind == worker.KindCorruption
+}
+
 // halt prevents further rounds, and records the cause for the given step and round.
 func (r *session) halt(step string, round int, cause error) {
 	r.halted = cause
 	workerErr, fromWorker := errors.AsType[*worker.Error](cause)
 	var kind results.IncidentKind
 	switch {
+	case isCorruption(cause):
+		kind = results.Corruption
 	case errors.Is(cause, errCPUContention):
 		kind = results.ToolError
 	case errors.Is(cause, worker.ErrTimeout):

@@ -102,6 +102,9 @@ func (r *session) finalSync(ctx context.Context) {
 	defer endWatch("during the final sync")
 	timeout := max(r.capToDeadline(worker.StallTimeout), longWait+time.Second)
 	err = p.Await(ctx, worker.Timeouts{Total: timeout}, func(worker.Message[worker.None]) {})
+	if isCorruption(err) {
+		r.addIncidentOutsideRounds(results.Corruption, err)
+	}
 	if workerErr, ok := errors.AsType[*worker.Error](err); ok && workerErr.Kind == worker.KindVolume {
 		r.addIncidentOutsideRounds(results.VolumeError, fmt.Errorf("a background write failed: %w", workerErr))
 	}

@@ -80,6 +80,9 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 	if err != nil {
 		r.abortedDirs = append(r.abortedDirs, in.Name)
 	}
+	if hang != nil && isCorruption(err) { // a hang does not explain wrong data
+		r.recordFailure(ctx, s, err)
+	}
 	return cmp.Or(hang, err)
 }
 

@@ -108,6 +108,11 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, send func(
 	defer stopWatching()
 	go env.Meter.Watch(watching, func(reading activity.Reading) { send(roundEvent{Live: &reading}) })
 	measured, err := probe.Run(ctx, env)
+	if worker.Classify(err) == worker.KindCorruption {
+		// The measurements are void. The directories are removed later, so that no timeout can hide the error.
+		const aborted = true
+		return errors.Join(err, env.Canary.Stop(aborted))
+	}
 
 	if isEnvironmental(err) || wasSuspended() {
 		measured = nil // failed or delayed operations would count against the volume

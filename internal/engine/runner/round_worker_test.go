@@ -120,3 +120,16 @@ func TestLiveReadingDuringStall(t *testing.T) {
 		}
 	}))
 }
+
+// An aborted round is no error, but must not hide wrong data.
+func TestCorruptionSurvivesAbort(t *testing.T) {
+	t.Chdir(".")
+	s := createScratch(t, t.TempDir())
+	probe := &fakeProbe{run: func(*probes.Env) error {
+		return errors.Join(errors.New("raft: corrupt peer state"), probes.ErrAborted)
+	}}
+	err := runProbe(t.Context(), roundInput{Scratch: s.DirRef, Name: "round"}, probe, func(roundEvent) {})
+	if worker.Classify(err) != worker.KindCorruption {
+		t.Errorf("runProbe() = %v, want corruption", err)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"storebench/internal/nats/corruption"
 )
 
 const (
@@ -13,19 +15,21 @@ const (
 
 // logBuffer is a server.Logger that keeps the latest warnings and errors. Fatalf does not exit.
 type logBuffer struct {
-	mu    sync.Mutex
-	lines []string
-	fatal string // the first fatal error
+	mu     sync.Mutex
+	lines  []string
+	fatal  string // the first fatal error
+	damage corruption.Log
 }
 
 // add appends a line and returns that line. If the buffer is full, it drops the oldest line.
 func (l *logBuffer) add(level, text string) string {
-	line := "[" + level + "] " + text
+	line := "[" + level + "] " + corruption.Redact(text)
 	if len(line) > maxLineBytes {
 		line = line[:maxLineBytes] + "…"
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.damage.Add(line)
 	if len(l.lines) == maxLogLines {
 		l.lines = slices.Delete(l.lines, 0, 1)
 	}
@@ -45,6 +49,13 @@ func (l *logBuffer) fatalLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fatal
+}
+
+// firstCorruption returns an error with the first line that showed wrong data, or nil.
+func (l *logBuffer) firstCorruption() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.damage.Err()
 }
 
 func (l *logBuffer) Warnf(format string, v ...any)  { l.add("WRN", fmt.Sprintf(format, v...)) }

@@ -167,6 +167,9 @@ func (s *Server) connect() error {
 // such as "[WRN] ".
 func (s *Server) Warnings() []string { return s.log.recentLines() }
 
+// LoggedCorruption returns an error if the server has logged that the volume returned wrong data.
+func (s *Server) LoggedCorruption() error { return s.log.firstCorruption() }
+
 // Semaphore returns the server's I/O semaphore.
 func (s *Server) Semaphore() *Semaphore { return s.semaphore }
 

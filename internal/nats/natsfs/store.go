@@ -63,9 +63,16 @@ type StoreConfig struct {
 func OpenStore(dir string, cfg StoreConfig) (*Store, error) { return openStore(nil, dir, cfg) }
 
 // OpenStore opens or creates a standalone store that uses the server's I/O semaphore and log. It is
-// not one of the server's streams, so close it before the server.
+// not one of the server's streams, so close it before the server. A recovery that loses data is an error.
 func (s *Server) OpenStore(dir string, cfg StoreConfig) (*Store, error) {
-	return openStore(s.ns, dir, cfg)
+	store, err := openStore(s.ns, dir, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := store.checkRecovered(); err != nil {
+		return nil, errors.Join(err, store.Abandon())
+	}
+	return store, nil
 }
 
 // openStore opens a standalone store. It uses the I/O semaphore and log of ns, which may be nil.

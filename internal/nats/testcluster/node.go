@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/sys/reexec"
 )
@@ -193,7 +194,7 @@ func (n *Node) readLog(p *process, stderr io.Reader) {
 	_ = serverlog.Parser{Server: true}.Read(stderr, func(e serverlog.Event) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		e.Text = redact.Replace(e.Text)
+		e.Text = corruption.Redact(redact.Replace(e.Text))
 		if e.Storage() {
 			n.log = appendEvent(n.log, logEntry{e, time.Now()})
 		}
