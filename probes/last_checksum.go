@@ -13,6 +13,7 @@ import (
 	"storebench/internal/nats/corruption"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/units"
+	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
 	"storebench/results/measure"
 )
@@ -70,7 +71,7 @@ func (p *LastChecksum) Run(ctx context.Context, env *Env) (measure.Rounds, error
 		disk:           measure.NewRecorder(1, env.Duration),
 		coldReads:      env.Meter.Counter(activity.Operations, 1),
 	}
-	err = r.noteWritten()
+	err = blocking.Await(ctx, r.noteWritten)
 	stopCounter := r.coldReads.Start()
 	const (
 		discard = false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/corruption"
+	"storebench/probes/internal/blocking"
 )
 
 // verifyTime is how long a round goes on to verify further files, after its measurement.
@@ -20,7 +21,7 @@ const verifyTime = 50 * time.Millisecond
 func verifyEach(ctx context.Context, n int, verify func(i int) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, grace, ErrAborted)
 	defer cancel()
-	return await(ctx, func() error {
+	return blocking.Await(ctx, func() error {
 		start := time.Now()
 		for i := range n {
 			err := verify(i)

@@ -13,6 +13,7 @@ import (
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/sys/randdata"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
 )
 
@@ -129,7 +130,7 @@ func TestRecoveryFindsWrongData(t *testing.T) {
 		for name, damage := range damages {
 			t.Run(opName+"/"+name, func(t *testing.T) {
 				sampler := &storeSampler{dir: t.TempDir()}
-				store, err := sampler.buildStore(t.Context(), "S", OneGroup().Streams[0], 100)
+				store, err := sampler.buildStore(t.Context(), "S", workloadtest.OneGroup().Streams[0], 100)
 				requireNoError(t, err)
 				requireNoError(t, op(store))
 				damageFile(t, store.dir, "msgs/1.blk", damage)

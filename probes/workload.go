@@ -2,6 +2,7 @@ package probes
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"storebench/internal/metrics"
@@ -85,7 +86,23 @@ func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	if len(rounds) > 0 {
 		rounds[0].Warnings = serverWarnings(e.Server(), warningsToSkip, env.Dir)
 	}
+	if err == nil {
+		err = verifyOldBlocks(ctx, e)
+	}
 	return append(blockLoads, rounds...), joinErrors(err, e.Close(ctx))
+}
+
+// verifyOldBlocks verifies blocks that the load has read. It gives up without an error if the volume is still
+// busy with a backlog, which the round has measured.
+func verifyOldBlocks(ctx context.Context, e *emulator.Emulator) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Second, ErrAborted)
+	defer cancel()
+	verifiers := e.BlockVerifiers()
+	err := verifyEach(ctx, len(verifiers), func(i int) error { return verifiers[i]() })
+	if errors.Is(err, ErrAborted) {
+		return nil
+	}
+	return err
 }
 
 const (

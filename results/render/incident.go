@@ -21,7 +21,7 @@ var incidentTexts = map[results.IncidentKind]incidentText{
 		title:  "Data corruption",
 		impact: "servers lose acknowledged messages, often without an error, and may not recover their streams",
 		fix: "keep data off this volume; check the kernel log (dmesg), the storage behind the volume " +
-			"and the machine's memory, and confirm a repair with fio --verify=crc32c",
+			"and the machine's memory, and confirm a repair with fio's verify=crc32c",
 	},
 	results.Unresponsive: {
 		title:  "The cluster did not set up the workload in time",

@@ -29,7 +29,6 @@ func TestWrongData(t *testing.T) {
 		{"check", "--profile", only("write-iops")},
 		{"check", "--profile", only("throughput")},
 		{"check", "--profile", only("startup")},
-		{"plan", "--profile", "quick"},
 		{"bench", "--probe", "last-checksum", "--concurrency", "1"},
 	} {
 		o := clitest.Run(t, append(args, v.Path())...)

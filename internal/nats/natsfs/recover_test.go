@@ -42,7 +42,7 @@ func TestAbandonMatchesKill(t *testing.T) {
 				t.Fatalf("%d messages were acknowledged", acked)
 			}
 			s := openServer(t, Options{})
-			st, err := s.OpenStore(dir, killedConfig)
+			st, err := openStore(s.ns, dir, killedConfig) // a kill may tear the last write, which OpenStore reports
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -236,10 +236,12 @@ func (e *Emulator) isClosed() bool {
 
 // Close stops the load and leaves the stores as a killed server would. It returns blocking.ErrAborted if that takes
 // longer than Config.CloseTimeout.
+// Any corruption that the server logged during the load takes precedence.
 func (e *Emulator) Close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.config.CloseTimeout())
 	defer cancel()
 	e.stopLoad()
+	logged := e.server.LoggedCorruption()
 	close(e.closed)
 	err := blocking.Await(ctx, func() error {
 		e.clients.Wait()
@@ -248,9 +250,9 @@ func (e *Emulator) Close(ctx context.Context) error {
 		return errors.Join(storesErr, e.server.Close(ctx))
 	})
 	if ctx.Err() != nil {
-		return blocking.ErrAborted
+		err = blocking.ErrAborted
 	}
-	return err
+	return cmp.Or(logged, err)
 }
 
 // stopRaftGroups stops the Raft groups of all streams and consumers, and waits for them.
