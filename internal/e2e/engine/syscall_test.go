@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -129,7 +130,8 @@ func TestLastChecksumSyscalls(t *testing.T) {
 			lines, rounds := traceProbe(t, "read,pread64", "last-checksum", "--cipher", cipher,
 				"--stream-config", "max_bytes=100MiB")
 			reads, cold := 0, rounds.Readings(metrics.LastChecksum)
-			for _, line := range lines {
+			lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains(line, ".blk>") })
+			for _, line := range lines[:max(0, len(lines)-1)] { // the last read verifies the whole block
 				if got := blockRead.FindStringSubmatch(line); got != nil {
 					reads++
 					if bytes, _ := strconv.Atoi(got[2]); got[1] != want.call || bytes < want.min || bytes > want.max {
