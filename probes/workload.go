@@ -55,7 +55,7 @@ const maxLiveRate = 10_000
 // lightEnoughForLiveData reports whether the workload may run beside a live server.
 func (p *Workload) lightEnoughForLiveData() bool {
 	w := p.config().ScaledWorkload()
-	demand := w.UnbatchedDemand()
+	demand := w.DemandOn(0) // the volume may be fast
 	// The emulator stores fewer keys, but reads as the full store does.
 	randomReads := p.Workload.RandomReadThroughput() * p.runningFraction()
 	readThroughput := demand.ReadThroughput - demand.RandomReads + randomReads

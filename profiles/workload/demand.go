@@ -2,7 +2,6 @@ package workload
 
 import (
 	"cmp"
-	"math"
 	"time"
 )
 
@@ -55,12 +54,6 @@ const (
 
 	CommitWrites = 2        // device writes per journal commit
 	CommitBytes  = 20 << 10 // typical bytes per journal commit
-	// maxCommitRate is the most journal commits per second. Concurrent fsyncs share a commit, and the model
-	// allows 1 ms for each commit.
-	maxCommitRate = 1000
-	// maxBatchRate is the most fsyncs per second of one Raft log with group commit. Concurrent entries share
-	// an fsync, and the model allows 10 ms for each batch.
-	maxBatchRate = 100
 	// newFileBytes is the bytes that a new file adds to a journal commit. 170 erases per second of messages that
 	// were alone in their blocks wrote 6.27 MB/s.
 	newFileBytes = 12 << 10
@@ -104,18 +97,17 @@ const (
 	StoreShare = 0.75
 )
 
-// Demand returns the I/O and space that w requires.
-func (w Workload) Demand() Demand {
-	return w.demand(writeLoad{maxBatchRate: maxBatchRate, maxCommitRate: maxCommitRate})
-}
+// TypicalFsyncSeconds is the fsync latency that Demand assumes: the median that users report for AWS EBS.
+const TypicalFsyncSeconds = 0.002
 
-// UnbatchedDemand is Demand on a volume so fast that no two writes share an fsync. It is the most I/O that w causes.
-func (w Workload) UnbatchedDemand() Demand {
-	return w.demand(writeLoad{maxBatchRate: math.Inf(1), maxCommitRate: math.Inf(1)})
-}
+// Demand returns the I/O and space that w requires of a typical volume.
+func (w Workload) Demand() Demand { return w.DemandOn(TypicalFsyncSeconds) }
 
-// demand returns the Demand of w, starting from an empty load that has the limits of a volume.
-func (w Workload) demand(writes writeLoad) Demand {
+// DemandOn returns the Demand on a volume with the given fsync latency. Writes that arrive during an fsync share the
+// next one, so a faster volume gets more I/O from a busy workload with sync always. A latency of 0 gives the most.
+func (w Workload) DemandOn(fsyncSeconds float64) Demand {
+	// Serial fsyncs may require a faster volume. Each waits for the commit in progress, and then for its own.
+	writes := writeLoad{maxCommitRate: max(1/fsyncSeconds, 2*w.SerialFsyncs())}
 	for _, g := range w.Streams {
 		writes.add(w.Server, g)
 	}

@@ -4,7 +4,6 @@ package workload
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 

@@ -8,7 +8,7 @@ import (
 
 // writeLoad is the steady write I/O of a workload, by kind. All fields are per second.
 type writeLoad struct {
-	maxBatchRate, maxCommitRate float64 // of the volume; see the constants
+	maxCommitRate float64 // of the journal, and so also the most fsyncs of one Raft log
 
 	dataBytes   float64 // bytes of messages and Raft entries that reach the disk
 	smallWrites float64 // writes of one file system block that are not synced
@@ -92,7 +92,7 @@ func (l *writeLoad) addRaftLogs(s Server, g StreamGroup, count float64, log raft
 		written = min(written, s.maxWriteback(log.maxBytes))
 	}
 	l.dataBytes += count * written
-	l.synced.add(count*min(log.appends, l.maxBatchRate), costs.LogAppend)
+	l.synced.add(count*min(log.appends, l.maxCommitRate), costs.LogAppend)
 	periodicSnapshots := min(log.appends, 1/snapshotInterval.Seconds())
 	l.synced.add(count*max(periodicSnapshots, log.bytes/log.maxBytes), costs.Snapshot)
 	l.addMaintenance(s, count, log.appends)

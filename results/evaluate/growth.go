@@ -20,6 +20,7 @@ type growth struct {
 	models   map[float64]workload.Demand // the results of model, by factor
 
 	iops, writes, reads Capacity
+	fsyncSeconds        float64 // the median, or 0 if it was not measured
 }
 
 func newGrowth(run *results.Run) *growth {
@@ -31,6 +32,9 @@ func newGrowth(run *results.Run) *growth {
 		writes: CapacityOf(rec, metrics.WriteThroughput),
 		reads:  CapacityOf(rec, metrics.ReadThroughput),
 	}
+	if fsyncs := rec.Rounds.Readings(metrics.Fsync).Merged(); fsyncs.Count() > 0 {
+		g.fsyncSeconds = fsyncs.Quantile(0.5)
+	}
 	if demand := DemandOf(rec); demand != nil {
 		g.measured = *demand
 	}
@@ -41,7 +45,7 @@ func newGrowth(run *results.Run) *growth {
 func (g *growth) model(factor float64) workload.Demand {
 	demand, found := g.models[factor]
 	if !found {
-		demand = g.run.Workload.Scaled(factor).Demand()
+		demand = g.run.Workload.Scaled(factor).DemandOn(g.fsyncSeconds)
 		g.models[factor] = demand
 	}
 	return demand

@@ -23,7 +23,9 @@ func TestDemandFormula(t *testing.T) {
 			t.Parallel()
 			running <- struct{}{}
 			t.Cleanup(func() { <-running })
-			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30})
+			faults, err := faultfs.ParseFaults(c.Faults()...)
+			must(t, err)
+			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30, Faults: faults})
 			profile, err := c.WriteProfile(t.TempDir(), 10*time.Second)
 			must(t, err)
 			run := runCheck(t, volume.Path(), "--profile", profile, "--fail-fast=false").result()
@@ -31,7 +33,7 @@ func TestDemandFormula(t *testing.T) {
 			if measured == nil {
 				t.Fatal("the run measured no demand")
 			}
-			modeled := run.Workload.Demand()
+			modeled := c.Formula(run.Workload)
 			formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
 			// On a busy machine, the device gets fewer writes than the stores ask for. Any value between them agrees.
 			requested := run.Rounds.Readings(metrics.DemandProcessIOPS)

@@ -1,6 +1,7 @@
 package workloadtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -25,6 +26,8 @@ type demandRow struct {
 	variants []variant
 	// secondGroup is another stream group.
 	secondGroup string
+	// flush is the time of a cache flush, if the volume must be slow enough for messages to share fsyncs.
+	flush time.Duration
 }
 
 type variant struct {
@@ -83,6 +86,7 @@ var demandRows = []demandRow{
 	{group: "consumers: [{count: 2, config: {mem_storage: true}}]", variants: bothSyncs},
 	{group: "consumers: [{count: 2, config: {num_replicas: 1}}]", variants: bothSyncs},
 
+	{group: "count: 1, rate: 200, size: 1KiB, consumers: []", variants: []variant{{3, true}}, flush: 20 * time.Millisecond},
 	{server: "sync_interval: 1s"},
 	{server: "cipher: aes", group: "erase_rate: 1"},
 	{server: "cipher: chacha", group: oneQueue, variants: syncAlways},
@@ -102,6 +106,21 @@ var demandRows = []demandRow{
 type DemandCase struct {
 	Name     string // its differences from the base workload
 	Workload workload.Workload
+	flush    time.Duration
+}
+
+// Faults returns those of the simulated volume on which c runs.
+func (c DemandCase) Faults() []string {
+	if c.flush == 0 {
+		return nil
+	}
+	return []string{"flush " + c.flush.String()}
+}
+
+// Formula returns the demand on that volume of resolved, which is c.Workload as a run has recorded it.
+func (c DemandCase) Formula(resolved workload.Workload) workload.Demand {
+	const flushesPerFsync = 2 // ext4 flushes before and after a commit
+	return resolved.DemandOn(cmp.Or(flushesPerFsync*c.flush.Seconds(), workload.TypicalFsyncSeconds))
 }
 
 // DemandCases returns the cases of TestDemandFormula and of validate demand. The first is the base workload.
@@ -116,7 +135,7 @@ func DemandCases() ([]DemandCase, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", row.name(v), err)
 			}
-			cases = append(cases, DemandCase{row.name(v), w})
+			cases = append(cases, DemandCase{row.name(v), w, row.flush})
 		}
 	}
 	return cases, nil
@@ -131,6 +150,9 @@ func (r demandRow) name(v variant) string {
 		if change != "" {
 			name += "; " + change
 		}
+	}
+	if r.flush > 0 {
+		name += "; flushes of " + r.flush.String()
 	}
 	return name
 }

@@ -26,9 +26,6 @@ import (
 // closeDemandFactor is the factor within which a demand counts as exact.
 const closeDemandFactor = 1.3
 
-// demandVolume splits its requests as the model counts them.
-var demandVolume = volumeSpec{shortQueue: true}
-
 func newDemandCmd(r *runner) *cobra.Command {
 	var duration time.Duration
 	cmd := r.command("demand", "Compare the formula and the emulator with the I/O of a real server (root; 3 min per case)",
@@ -58,7 +55,8 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	if err != nil {
 		return observation{}, err
 	}
-	file, err := r.measureVolume(ctx, t, demandVolume, "check", "--profile", profile, "--fail-fast=false")
+	disk := volumeSpec{shortQueue: true, faults: c.Faults()} // it splits its requests as the model counts them
+	file, err := r.measureVolume(ctx, t, disk, "check", "--profile", profile, "--fail-fast=false")
 	if err != nil {
 		return observation{}, err
 	}
@@ -66,19 +64,19 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	if measured == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}
-	modeled := file.Check.Workload.Demand()
+	modeled := c.Formula(file.Check.Workload)
 	formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
 	emulator := workloadtest.NewIO(measured.WriteIOPS, measured.WriteThroughput, measured.ReadThroughput)
-	server, err := r.measureServerIO(ctx, t, clusterLoad{Workload: c.Workload, steady: true, agedBuckets: true, duration: duration})
+	server, err := r.measureServerIO(ctx, t, disk, clusterLoad{Workload: c.Workload, steady: true, agedBuckets: true, duration: duration})
 	observed := fmt.Sprintf("formula %v; emulator %v; real %v", formula, emulator, server)
 	return observation{observed, gradeDemand(formula, emulator, server)}, err
 }
 
 // measureServerIO returns the I/O on the device of a real server that leads full streams. Nothing is dirty at
 // either end of the measurement.
-func (r *runner) measureServerIO(ctx context.Context, t trial, w clusterLoad) (_ workloadtest.IO, err error) {
+func (r *runner) measureServerIO(ctx context.Context, t trial, disk volumeSpec, w clusterLoad) (_ workloadtest.IO, err error) {
 	var none workloadtest.IO
-	c, err := r.startCluster(ctx, t, clusterSpec{workload: w, disk: demandVolume, ioSemaphore: w.Server.Semaphore, peersInMemory: true})
+	c, err := r.startCluster(ctx, t, clusterSpec{workload: w, disk: disk, ioSemaphore: w.Server.Semaphore, peersInMemory: true})
 	if err != nil {
 		return none, err
 	}
@@ -91,7 +89,9 @@ func (r *runner) measureServerIO(ctx context.Context, t trial, w clusterLoad) (_
 	if err := c.leadStreams(ctx, js); err != nil {
 		return none, err
 	}
-	l, err := c.startLoad(ctx, []int{0}, func() error { return c.makeCold(ctx) })
+	l, err := c.startLoad(ctx, []int{0}, func() error {
+		return errors.Join(c.makeCold(ctx), c.setFaults([]int{0}, disk.faults...))
+	})
 	if err != nil {
 		return none, err
 	}

@@ -95,11 +95,15 @@ func (m *demandMeter) sample(now time.Time) {
 	for _, g := range m.round.groups {
 		counts.addGroup(m.round.workload.Server, g)
 	}
-	// On some file systems, such as FUSE, the kernel misses the writes. The emulator's counts replace them.
-	kernelMissesWrites := float64(dirtied) < counts.streamBytes/2
-	if kernelMissesWrites {
-		smallWrites := counts.stateWrites + counts.fsyncs
-		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + smallWrites*workload.SmallWriteBytes
+	w := m.round.workload
+	smallWrites := counts.stateWrites + counts.fsyncs
+	rewritten := workload.Sum(w, w.Server.RewriteThroughput) * counts.seconds
+	requested := counts.streamBytes + counts.logBytes + rewritten + smallWrites*workload.SmallWriteBytes
+	switch {
+	case float64(dirtied) < counts.streamBytes/2: // the kernel misses the writes of some file systems, such as FUSE
+		counts.dirtiedBytes = requested
+	case w.WaitsForFsync(): // after each fsync, it counts a whole large folio again, although only a part is written
+		counts.dirtiedBytes = min(counts.dirtiedBytes, requested)
 	}
 	m.samples = append(m.samples, counts)
 }
@@ -269,7 +273,7 @@ func (m *demandMeter) dataBytes(total ioCounts) float64 {
 
 // rewritingBytes returns the bytes of file data that the groups which rewrite blocks need in the long run, for the
 // messages of the round. It comes from the cost model, because a round may end before a block is due to be
-// compacted or compressed, and because the kernel does not count the writes of every file system.
+// compacted or compressed.
 func (m *demandMeter) rewritingBytes(total ioCounts, shortfall float64) float64 {
 	server := m.round.workload.Server
 	var bytes float64

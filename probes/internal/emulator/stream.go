@@ -244,6 +244,9 @@ func (s *emulatedStream) submit(ops []streamOp) error {
 		return err
 	}
 	syncsBatch := !s.workload.Server.FsyncPerMessage
+	if syncsBatch {
+		s.group.storedBytes.Add(int64(len(ops)) * s.Group.RecordSize())
+	}
 	return s.server.CommitBatch(s.store, payloads, syncsBatch, func() error { return s.log.submit(ops...) })
 }
 
