@@ -137,7 +137,7 @@ func TestRoundErrors(t *testing.T) {
 		{"timeout under CPU contention", discountCPUWait(worker.ErrTimeout, measure.CPUUse{Lost: 0.98}), results.ToolError, results.Inconclusive, true},
 		{"blocked in the kernel under CPU contention", discountCPUWait(fmt.Errorf("%w: %w", worker.ErrTimeout, worker.ErrBlocked), measure.CPUUse{Lost: 0.98}), results.Stalled, results.Fail, true},
 		{"I/O error", &worker.Error{Kind: worker.KindVolume, Text: "input/output error"}, results.VolumeError, results.Fail, false},
-		{"wrong data under CPU contention", discountCPUWait(&worker.Error{Kind: worker.KindCorruption}, 0.98), results.Corruption, results.Fail, false},
+		{"wrong data under CPU contention", discountCPUWait(&worker.Error{Kind: worker.KindCorruption}, measure.CPUUse{Lost: 0.98}), results.Corruption, results.Fail, false},
 		{"no space", &worker.Error{Kind: worker.KindSpace, Text: "no space left on device"}, results.Full, results.Inconclusive, true},
 		{"out of memory", errOutOfMemory, results.OutOfMemory, results.Inconclusive, false},
 		{"crash", errors.New("panic"), results.ToolError, results.Inconclusive, false},
