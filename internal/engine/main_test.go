@@ -181,7 +181,7 @@ func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.Ste
 // round returns one round of s.
 func (v fakeVolume) round(s runner.Step) measure.Round {
 	w := workloadOf(s)
-	demand := w.Demand()
+	demand := w.DemandOn(v.fsync)
 	wait := w.Rate() * 1e-9 // seconds
 	values := map[metrics.Metric]float64{
 		metrics.WriteIOPS: v.iops, metrics.WriteThroughput: v.throughput, metrics.ReadThroughput: v.throughput,

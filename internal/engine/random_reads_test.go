@@ -59,7 +59,8 @@ func TestRandomReadVerdicts(t *testing.T) {
 		"half of the throughput": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 25), results.Pass,
 			"with uniform access to 1.5 GiB, 70% of the overwrites read a block of 4.0 MiB"},
 		"too many puts": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
-			"Give each server 5.0 GiB of memory, or use a volume with 337 MB/s"},
+			"Give each server 5.0 GiB of memory, or use a volume with 338 MB/s and 1,290 IOPS. This assumes uniform " +
+				"access: if clients use only a part of the data, or write their keys in turn, set working_set in a profile"},
 		"few gets":      {gp3Volume(), gets(8), results.Pass, "✓ get*"},
 		"too many gets": {gp3Volume(), gets(30), results.Fail, "Give each server 4.0 GiB of memory, or use a volume with"},
 		"cached, but cold after a reboot": {gp3Volume(), bucketRequest(t, "8GiB", 200_000, 100), results.Warn,
@@ -83,7 +84,7 @@ func TestRandomReadVerdicts(t *testing.T) {
 // Each of the fixes that TestRandomReadVerdicts names ends the failure.
 func TestRandomReadFixes(t *testing.T) {
 	faster := gp3Volume()
-	faster.throughput = 337e6
+	faster.throughput = 338e6
 	for name, run := range map[string]*results.Run{
 		"memory":     gp3Volume().check(t, bucketRequest(t, "5GiB", 200_000, 60)),
 		"throughput": faster.check(t, bucketRequest(t, "1GiB", 200_000, 60)),

@@ -7,20 +7,23 @@ import (
 	"testing"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 )
 
 func TestResolveServer(t *testing.T) {
+	linked := natsfs.SyncsNewFiles(natsfs.TestedVersion)
 	for _, tt := range []struct {
 		version                string
 		given, cpus, semaphore int
 		fixed, perMessage      bool
+		syncsNewFiles          bool
 		note                   string
 	}{
-		{version: "", cpus: 6, semaphore: 4096},
-		{version: "", given: 16, cpus: 6, semaphore: 16},
+		{version: "", cpus: 6, semaphore: 4096, syncsNewFiles: linked},
+		{version: "", given: 16, cpus: 6, semaphore: 16, syncsNewFiles: linked},
 		{version: "2.12.4", cpus: 2, semaphore: 4, fixed: true, perMessage: true},
 		{version: "2.12.12", cpus: 6, semaphore: 6, fixed: true, perMessage: true},
 		{version: "2.12.12", cpus: 64, semaphore: 32, fixed: true, perMessage: true, note: "64"},
@@ -29,11 +32,14 @@ func TestResolveServer(t *testing.T) {
 		// Messages of replicated streams share fsyncs since nats-server 2.15.0.
 		{version: "2.14.10", cpus: 6, semaphore: 4096, perMessage: true},
 		{version: "2.15.0", cpus: 6, semaphore: 4096},
-		{version: "2.99.0", cpus: 6, semaphore: 4096, note: "the latest known version"},
+		{version: "2.15.3", cpus: 6, semaphore: 4096},
+		{version: "2.15.4", cpus: 6, semaphore: 4096, syncsNewFiles: true},
+		{version: "2.99.0", cpus: 6, semaphore: 4096, syncsNewFiles: true, note: "the latest known version"},
 	} {
 		got := workload.Server{Version: tt.version, Semaphore: tt.given}
 		want := workload.Server{
 			Version: tt.version, Semaphore: tt.semaphore, FixedSemaphore: tt.fixed, FsyncPerMessage: tt.perMessage,
+			SyncsNewFiles: tt.syncsNewFiles,
 		}
 		note, err := ResolveServer(&got, tt.cpus)
 		if err != nil || got != want || !strings.Contains(note, tt.note) || !tt.fixed && tt.note == "" && note != "" {

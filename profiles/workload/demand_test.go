@@ -33,6 +33,12 @@ func TestDemand(t *testing.T) {
 	replaying := with(func(g *StreamGroup, c *ConsumerGroup) {
 		g.Rate, g.Size, g.Stored, c.Count, c.ReplayRate = 10, 256, 10<<30, 200, 4000
 	})
+	erasedQueues := func(streams, batch int) Demand {
+		return with(func(g *StreamGroup, c *ConsumerGroup) {
+			g.SetKind(KindWorkQueue)
+			g.Count, g.AtomicBatch, g.Rate, g.Size, g.EraseRate, c.Count = streams, batch, 200, 16<<10, 40, 1
+		})
+	}
 	// single returns the demand of one R1 stream.
 	single := func(s Server, g StreamGroup) Demand {
 		g.Count, g.Replicas, g.Size = 1, 1, 200
@@ -53,30 +59,33 @@ func TestDemand(t *testing.T) {
 		name           string
 		got, low, high float64
 	}{
-		{"default IOPS", plain.WriteIOPS, 425, 455},
-		{"default writes", plain.WriteThroughput, 3.5e6, 4.2e6},
+		{"default IOPS", plain.WriteIOPS, 425, 470},
+		{"default writes", plain.WriteThroughput, 3.5e6, 4.4e6},
 		{"default reads", plain.ReadThroughput, 1.0e6, 1.1e6},
 		{"a small stream's writes", small.WriteThroughput, 0.5e6, 1e6},
 		{"a small stream's reads", small.ReadThroughput, 0, 0},
-		{"150 consumers", sized(4, 150).WriteIOPS, 1500, 1520},
-		{"filtered consumers", fannedOut(0).WriteIOPS, 400, 500},
-		{"unfiltered consumers", fannedOut(1383).WriteIOPS, 41_500, 41_600},
+		{"150 consumers", sized(4, 150).StateWrites, 1500, 1500},
+		{"filtered consumers", fannedOut(0).StateWrites, 399, 401},
+		{"unfiltered consumers", fannedOut(1383).StateWrites, 41_500, 41_500},
 		{"replaying consumers", replaying.WriteIOPS, 1900, 2200},
 		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
 		{"sync always", of(syncAlways, defaultGroup()).Demand().WriteIOPS, 4200, 7000},
-		{"one replica", plain.WriteThroughput - unreplicated.WriteThroughput, 1e6, 1.2e6},
+		{"one replica", plain.WriteThroughput - unreplicated.WriteThroughput, 1e6, 1.4e6},
 		{"start-up operations", sized(100, 0).StartupOperations, 1600, 1950},
 		{"watcher IOPS", watched.WriteIOPS, 0, 5},
 		{"watcher election writes", watched.ElectionWrites, 4, 8},
 		{"async", async.WriteIOPS, 1, 10},
 		{"erase fsyncs", erasing.Fsyncs, 165, 175},
 		{"erase throughput", erasing.WriteThroughput, 5.9e6, 6.7e6},
+		{"erases of an encrypted stream", single(Server{Cipher: CipherAES}, StreamGroup{Rate: 100, EraseRate: 50}).Fsyncs, 0, 1},
+		{"erases of batches in a queue", erasedQueues(1, 200).WriteThroughput, 120e6, 145e6},
+		{"erases of queues without a consumer", erasedQueues(4, 0).WriteThroughput, 55e6, 75e6},
 		{"synced removals", queue.Fsyncs, 200, 230},
 		{"200 staged batches", single(Server{}, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 990, 1010},
 		{"200 synced batches", single(syncAlways, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 1190, 1210},
 		{"serial fsyncs", of(syncAlways, StreamGroup{Rate: 2324, Replicas: 1}).SerialFsyncs(), 2324, 2324},
 		{"serial fsyncs of the busiest stream", of(syncAlways, mixed().Streams...).SerialFsyncs(), 5000, 5000},
-		{"a short sync interval", shortInterval.WriteThroughput, 4e6, 5e6},
+		{"a short sync interval", shortInterval.WriteThroughput, 4e6, 6e6},
 		{"space for 61 GiB", large.Space, 80 << 30, 85 << 30},
 		{"space for many small streams", many.Space, 32 << 30, 70 << 30},
 	} {

@@ -60,7 +60,7 @@ func (g StreamGroup) limitedSubjects() int {
 	limit := g.Config.MaxMsgsPerSubject
 	values := int64(g.Stored) / g.RecordSize()
 	filled := int(min(values/int64(limit), MaxKeys))
-	if limit > maxBucketHistory { // the size is no evidence that a safety cap is reached
+	if limit > maxBucketHistory { // a high safety cap is no evidence of few subjects
 		return max(filled, DefaultKeys)
 	}
 	return max(filled, 1)
@@ -86,8 +86,8 @@ func (g StreamGroup) overwriteShare() float64 {
 		return 0
 	}
 	limit := float64(g.Config.MaxMsgsPerSubject)
-	size, _ := g.FullSize()        // always known, since the subjects limit it
-	if limit <= maxBucketHistory { // a bucket fills its history in time, however little it stores now
+	size, _ := g.FullSize() // always known, since the subjects limit it
+	if g.Keys > 0 {         // however little is stored now, these keys fill their history unless another limit prevents it
 		atLimits, _ := g.LimitSize()
 		size = max(size, atLimits)
 	}

@@ -82,3 +82,11 @@ func simulateOverwrites(keys int, config StreamConfig) float64 {
 	}
 	return float64(overwrites) / measured
 }
+
+// Without another limit, the given keys reach their limit, whatever is stored today.
+func TestLimitPerSubjectIsReachedInTime(t *testing.T) {
+	g := StreamGroup{Rate: 1000, Size: 1024, Keys: 1e6, Stored: 10 << 30, Config: StreamConfig{MaxMsgsPerSubject: 100}}
+	if got := of(Server{}, g).RandomReads()[0].Overwrites; got != g.Rate {
+		t.Errorf("%v overwrites per second, want %v", got, g.Rate)
+	}
+}

@@ -87,6 +87,8 @@ type SteadyState struct {
 	// Skipped is the number of those messages that are deleted again before the run, from the oldest block.
 	// It sets the time at which the stream first loads a cold block.
 	Skipped int64
+	// Padding is the part of Prefill that only fills the newest block for erases. It is less than one block.
+	Padding int64
 	// Limit is the number of messages beyond which the stream deletes its oldest, or 0 if it deletes none.
 	Limit int64
 	// Dirty is the number of newest messages, which the kernel has not written back yet. DirtyFor is the
@@ -121,9 +123,10 @@ func (w Workload) SteadyState(group, position int, perBlock int64, duration time
 	state := SteadyState{Cursors: stream.cursors()}
 	readers := stream.coldReaders(state.Cursors)
 	if len(readers) == 0 {
-		if g.History() > 0 && w.Server.erasesFromFilledBlocks(g) {
+		if g.History() > 0 && w.Server.ErasesFromFilledBlocks(g) {
 			values := int64(max(1, g.EffectiveKeys()/g.Count)) * int64(g.History())
-			state.Prefill = values + stream.erasePadding(values, perBlock, duration)
+			state.Padding = stream.erasePadding(values, perBlock, duration)
+			state.Prefill = values + state.Padding
 		}
 		return state
 	}
@@ -146,8 +149,9 @@ func (w Workload) SteadyState(group, position int, perBlock int64, duration time
 	if reachesNextBlock && state.Cold && retained >= perBlock {
 		state.Skipped = perBlock - int64(math.Ceil(leftInBlock))
 	}
-	if w.Server.erasesFromFilledBlocks(g) {
-		padded := retained + stream.erasePadding(state.Skipped+retained, perBlock, duration)
+	if w.Server.ErasesFromFilledBlocks(g) {
+		state.Padding = stream.erasePadding(state.Skipped+retained, perBlock, duration)
+		padded := retained + state.Padding
 		retained = stream.capToFullSize(padded)
 		state.Skipped += padded - retained
 	}

@@ -254,7 +254,8 @@ func (w Workload) NotCovered() (names []string) {
 }
 
 // Scaled returns a copy of w with its rates of publishes, gets, erases and replays multiplied by factor. It has
-// the same streams, consumers, keys and limits. A size that follows from the rate, as with max_age, follows it.
+// the same streams, consumers, keys and limits. A size that follows from the rate, as with max_age, follows it,
+// even if it is given as Stored.
 func (w Workload) Scaled(factor float64) Workload {
 	w = w.Clone()
 	if factor == 1 {
@@ -264,11 +265,16 @@ func (w Workload) Scaled(factor float64) Workload {
 	scale := func(rate float64) float64 { return units.RoundSignificant(rate*factor, digits) }
 	for i := range w.Streams {
 		g := &w.Streams[i]
+		limitBefore, _ := g.LimitSize() // 0 without limits
 		g.Rate = scale(g.Rate)
 		g.GetRate = scale(g.GetRate)
 		g.EraseRate = scale(g.EraseRate)
 		for j := range g.Consumers {
 			g.Consumers[j].ReplayRate = scale(g.Consumers[j].ReplayRate)
+		}
+		if limit, _ := g.LimitSize(); g.Stored > 0 && limitBefore > 0 && limit != limitBefore {
+			g.Keys = g.EffectiveKeys() // the default depends on Stored
+			g.Stored = max(g.Size, cappedSize(float64(g.Stored)*float64(limit)/float64(limitBefore)))
 		}
 	}
 	return w

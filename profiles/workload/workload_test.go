@@ -3,6 +3,9 @@ package workload
 import (
 	"slices"
 	"testing"
+	"time"
+
+	"storebench/internal/units"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -130,6 +133,18 @@ func TestSetKind(t *testing.T) {
 		watches, hasKeys := g.Consumers[0].Config == Watcher(), g.EffectiveKeys() == DefaultKeys
 		if g.Config.Kind() != kind || watches != (kind == KindKV) || hasKeys != (kind == KindKV) {
 			t.Errorf("SetKind(%s) made %+v", kind, g)
+		}
+	}
+}
+
+func TestScaledStoredFollowsMaxAge(t *testing.T) {
+	const hour = units.Duration(time.Hour)
+	for config, want := range map[StreamConfig]units.Size{
+		{}: 1e6, {MaxBytes: 1e7}: 1e6, {MaxAge: hour}: 10e6, {MaxAge: hour, MaxMsgs: 7200}: 2e6,
+	} {
+		w := of(Server{}, StreamGroup{Rate: 1, Size: 1024, Stored: 1e6, Config: config})
+		if got := w.Scaled(10).Stored(); got != want {
+			t.Errorf("%+v: %v stored, want %v", config, got, want)
 		}
 	}
 }

@@ -147,10 +147,10 @@ const compactedShare = 0.75
 func (s Server) RewriteThroughput(g StreamGroup) float64 {
 	record := float64(g.RecordSize())
 	block := float64(s.BlockSize(g))
-	if g.emptiedBlockRate() > 0 {
-		return s.OverwritingEraseRate(g) * record
-	}
-	rewritten := s.OverwritingEraseRate(g) * max(record, block/2)
+	drained := g.drainedShare()
+	onePublish := min(float64(g.BatchSize())*record, block)
+	erasedBlock := drained*onePublish + (1-drained)*block/2
+	rewritten := s.OverwritingEraseRate(g) * max(record, erasedBlock)
 
 	size, _ := g.FullSize()                                   // known for a KV bucket
 	liveShare := min(1, float64(size)/float64(g.Count)/block) // a small bucket has less to copy
@@ -158,7 +158,7 @@ func (s Server) RewriteThroughput(g StreamGroup) float64 {
 		rewritten += g.overwriteRate() * record * compactedShare * liveShare
 	}
 	if g.Config.Compression == CompressionS2 {
-		rewritten += g.ByteRate()
+		rewritten += (1 - drained) * g.ByteRate()
 	}
 	return rewritten
 }
@@ -172,10 +172,10 @@ func (s Server) OverwritingEraseRate(g StreamGroup) float64 {
 	return g.EraseRate
 }
 
-// erasesFromFilledBlocks reports whether g erases messages that share their block with others. An erase follows
+// ErasesFromFilledBlocks reports whether g erases messages that share their block with others. An erase follows
 // its publish, so it rewrites the newest block, which is half full on average.
-func (s Server) erasesFromFilledBlocks(g StreamGroup) bool {
-	return s.OverwritingEraseRate(g) > 0 && g.emptiedBlockRate() == 0
+func (s Server) ErasesFromFilledBlocks(g StreamGroup) bool {
+	return s.OverwritingEraseRate(g) > 0 && g.drainedShare() < 1
 }
 
 // removalRate returns the messages per second that acks or erases remove.
@@ -186,14 +186,24 @@ func (g StreamGroup) removalRate() float64 {
 	return max(g.EraseRate, min(g.Rate, g.DeliveryRate()))
 }
 
-// emptiedBlockRate returns how often per second a removal empties the newest block of a stream of g. That follows
-// each publish if erases or acks remove every message at once.
-func (g StreamGroup) emptiedBlockRate() float64 {
+// drainedShare returns the share of the messages of g whose block never fills, because erases, acks or a lack of
+// interest remove every message of their stream at once.
+func (g StreamGroup) drainedShare() float64 {
 	g.Stored = 0 // old messages are in other blocks
-	if size, known := g.FullSize(); !known || size > 0 {
+	size, known := g.FullSize()
+	switch {
+	case !known, size > 0, g.Rate == 0:
 		return 0
+	case g.Config.Retention != RetentionWorkQueue, g.keptRate() == 0:
+		return 1
 	}
-	return g.removalRate() / float64(g.BatchSize())
+	// A work queue keeps the messages that no consumer receives.
+	return min(1, g.ReadersPerMessage())
+}
+
+// emptiedBlockRate returns how often per second a removal empties the newest block of a stream of g.
+func (g StreamGroup) emptiedBlockRate() float64 {
+	return min(g.removalRate(), g.drainedShare()*g.Rate) / float64(g.BatchSize())
 }
 
 // DeliveryRate returns the messages per second that all consumers of g receive.

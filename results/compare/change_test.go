@@ -16,6 +16,11 @@ import (
 // compareWithGate compares two sides with a regression threshold of 20%.
 func compareWithGate(t *testing.T, base, changed []Source) *Comparison {
 	t.Helper()
+	for _, s := range slices.Concat(base, changed) {
+		if s.Run.StepOf(metrics.Backlog).Name == "" { // some runs are compared more than once
+			runtest.Complete(s.Run)
+		}
+	}
 	c, err := New(Sides(base, changed), Options{Reference: "base", Threshold: new(.2)})
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +57,7 @@ func TestRegressionGate(t *testing.T) {
 		}
 	}
 	ioError := withIncident(results.VolumeError)
-	addIOPS := func(run *results.Run) { run.Rounds[0].Add(measure.Value(metrics.WriteIOPS, 1000)) }
+	addReads := func(run *results.Run) { run.Rounds[0].Add(measure.Value(metrics.ReadThroughput, 1e9)) }
 	regressed := func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} }
 	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
 	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
@@ -80,7 +85,7 @@ func TestRegressionGate(t *testing.T) {
 		{"an interrupt", base, side(1, 3, 10, markInterrupted), results.WithinNoise, results.Inconclusive},
 		{"both skip a step", side(1, 3, 10, addSkippedStep), side(1, 3, 10, addSkippedStep), results.WithinNoise,
 			results.Inconclusive},
-		{"a metric is missing", side(1, 3, 10, addIOPS), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
+		{"a metric is missing", side(1, 3, 10, addReads), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
 		{"an I/O error after a failed base", side(1, 3, 2000), side(1, 3, 2000, ioError), results.WithinNoise,
 			results.Fail},
 		{"an earlier regression", base, side(1, 3, 10, regressed), results.WithinNoise, results.Pass},
@@ -95,6 +100,15 @@ func TestRegressionGate(t *testing.T) {
 		if got := c.Changes[0]; got.Outcome != test.outcome || *c.Status != test.status {
 			t.Errorf("%s: got %s and %s, want %s and %s", test.name, got.Outcome, c.Status, test.outcome, test.status)
 		}
+	}
+}
+
+// Two equal runs that measured only fsyncs do not pass the gate.
+func TestGateNeedsEvidence(t *testing.T) {
+	group := func(name string) Group { return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 10)))} }
+	c, err := New([]Group{group("a"), group("b")}, Options{Reference: "a", Threshold: new(.2)})
+	if err != nil || *c.Status != results.Inconclusive {
+		t.Errorf("got %+v, %v; want inconclusive", c, err)
 	}
 }
 
@@ -146,7 +160,7 @@ func TestGateOnRates(t *testing.T) {
 // A change just beyond the printed smallest one is detected, and one just short of it is not.
 func TestDetectable(t *testing.T) {
 	change := func(factor float64) results.Change {
-		return compareWithGate(t, rateRun(t, "a", 900, 1000, 1100), rateRun(t, "b", 900*factor, 1000*factor, 1100*factor)).Changes[0]
+		return changesBetween("b", rateRun(t, "a", 900, 1000, 1100), rateRun(t, "b", 900*factor, 1000*factor, 1100*factor))[0]
 	}
 	// The logarithms have a deviation of 0.1004, so the margin is 2.776 × 0.1004 × √(2/3) = 0.2276.
 	detectable := *change(1).Detectable

@@ -98,7 +98,7 @@ func addExtraStep(run *results.Run) { runtest.AddScalar(run, metrics.ReplicaLag,
 
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
-		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e6/ms))...))}
+		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e4/ms))...))}
 	}
 	warns := func(run *results.Run) {
 		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "fsync.p50 < 1ms", profiles.LevelWarn))

@@ -68,7 +68,7 @@ func (c *Candidate) statusAgainst(reference *Candidate) results.Status {
 	switch {
 	case c.failsAgainst(reference):
 		return results.Fail
-	case len(c.Runs) == 0, len(c.Unmatched) > 0, partial:
+	case len(c.Runs) == 0, len(c.Unmatched) > 0, partial, c.Missing.Any():
 		return results.Inconclusive
 	}
 	return results.Pass

@@ -260,6 +260,7 @@ func TestHeadroomOfTooSmallVolume(t *testing.T) {
 		t.Errorf("got %+v, want a shortage of space", h)
 	}
 	run.Workload.Streams[0].Stored = 600 << 30
+	run.Workload.Streams[0].Config.MaxAge = 0
 	if h := evaluate.Run(run).Headroom; h != nil {
 		t.Errorf("got %+v for a store that no lower rate shrinks", h)
 	}

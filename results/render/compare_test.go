@@ -100,13 +100,13 @@ func TestConclusion(t *testing.T) {
 	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (7.90× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
+		"a sustains the workload (4.49× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
 		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", complete(passRun(t)))),
 		"No candidate sustains":                                     newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                          newComparison(t, compare.Options{}, none),
 		"No recommendation":                                         newComparison(t, compare.Options{}, base, group("a", other)),
 		"Differences from base: fsync.p50 -50%":                     newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
-		"No regression of more than 20% from base.":                 newComparison(t, regressionGate, base, changed(2)),
+		"No regression of more than 20% from base.":                 newComparison(t, regressionGate, group("base", complete(scaledRun(t, 2))), group("new", complete(scaledRun(t, 2)))),
 		"Regression of more than 20% from base: fsync.p50 +50%":     newComparison(t, regressionGate, base, changed(3)),
 		"The gate was blind in fsync.p50 (noise hides up to +10%).": newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
 		"a run is incomplete":                                       newComparison(t, regressionGate, base, changed(2), none),

@@ -44,11 +44,11 @@ func TestPlanHeadline(t *testing.T) {
 	}{
 		{recommended + limit + "For more, get a volume with more IOPS.", func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
-			"The volume would fail at roughly 7,900 msg/s, extrapolated from the trials. " +
+			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
 			"For more, get faster or more CPUs.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
-			"The volume would fail at roughly 7,900 msg/s, extrapolated from the trials. " +
+			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
 			"For more, get more memory, or a higher memory limit.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"No load is recommended, because the search ended early: see the notes.",

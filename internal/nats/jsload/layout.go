@@ -198,14 +198,14 @@ func (s *Stream) CountReaders(slot int64) (n int) {
 	return n
 }
 
-// Erases reports whether the stream's message n is erased after it is stored. The streams of a group take turns,
-// so that their erases are spread evenly.
+// Erases reports whether the stream's message n is erased after it is stored. Each stream of a group is
+// shifted by the golden ratio, so that even a short run has its share of erases, in streams from all over the group.
 func (s *Stream) Erases(n int64) bool {
 	if s.Group.EraseRate == 0 {
 		return false
 	}
 	share := s.Group.EraseRate / s.Group.Rate
-	phase := float64(s.Position) / float64(s.Group.Count)
+	_, phase := math.Modf(float64(s.Position) * math.Phi)
 	return int64(float64(n+1)*share+phase) > int64(float64(n)*share+phase)
 }
 

@@ -52,7 +52,7 @@ const (
 var demandRows = []demandRow{
 	{variants: bothSyncs},
 	{group: "count: 4, rate: 1000, size: 1KiB, consumers: [{count: 43}]"},
-	{group: "count: 20, size: 1KiB, consumers: [{count: 40}]"},
+	{group: "count: 20, consumers: [{count: 40}]"},
 	{group: "size: 256KiB"},
 	{group: "keys: 500, stored: 10GiB"},
 	{group: "get_rate: 4, stored: 32MiB"},
@@ -64,8 +64,10 @@ var demandRows = []demandRow{
 	{group: "count: 1, rate: 4, erase_rate: 4, consumers: []"},
 	{group: oneBatcher, variants: bothSyncs},
 	{group: "atomic_batch: 10"},
+	{group: "count: 1, rate: 10, erase_rate: 10, atomic_batch: 10, consumers: []"},
 
 	{group: oneQueue, variants: bothSyncs},
+	{group: "config: {retention: workqueue}, consumers: [{count: 1}]"},
 	{group: "config: {retention: workqueue}, consumers: [{count: 2, lag: 10m}]", variants: bothSyncs},
 	{group: "config: {retention: interest}, consumers: [{count: 4, fanout: 2}]", variants: bothSyncs},
 	{group: "keys: 600, config: {max_msgs_per_subject: 1}", variants: bothSyncs},
@@ -78,6 +80,7 @@ var demandRows = []demandRow{
 	{group: "config: {compression: s2}", variants: bothSyncs},
 	{group: "size: 256KiB, config: {compression: s2, max_bytes: 1GiB}"},
 
+	{group: "consumers: [{count: 100}]"},
 	{group: "consumers: [{count: 10, fanout: 5}]"},
 	{group: "consumers: [{count: 2, lag: 10m}]"},
 	{group: "rate: 2, size: 256, stored: 10GiB, consumers: [{count: 10, replay_rate: 100}]"},

@@ -67,7 +67,8 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	modeled := c.Formula(file.Check.Workload)
 	formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
 	emulator := workloadtest.NewIO(measured.WriteIOPS, measured.WriteThroughput, measured.ReadThroughput)
-	server, err := r.measureServerIO(ctx, t, disk, clusterLoad{Workload: c.Workload, steady: true, agedBuckets: true, duration: duration})
+	load := clusterLoad{Workload: c.Workload, duration: duration, steady: true, agedBuckets: true, singleDeliveries: true}
+	server, err := r.measureServerIO(ctx, t, disk, load)
 	observed := fmt.Sprintf("formula %v; emulator %v; real %v", formula, emulator, server)
 	return observation{observed, gradeDemand(formula, emulator, server)}, err
 }
@@ -145,10 +146,10 @@ func (c *cluster) leadStreams(ctx context.Context, js jetstream.JetStream) error
 	return nil
 }
 
-// sendGets gets random sequences from the working set of a stream, at the rate that one server answers. A server
-// answers the direct gets of its own clients.
+// sendGets gets random sequences from the working set of a stream. The replicas share them evenly, and each gets
+// the rate of the model.
 func sendGets(ctx context.Context, js jetstream.JetStream, s *jsload.Stream, duration time.Duration) error {
-	rate := s.Group.ServerGetRate() / float64(s.Group.Count)
+	rate := s.Group.ServerGetRate() * float64(s.Group.Replicas) / float64(s.Group.Count)
 	workingSet, _ := s.Group.WorkingSetSize()
 	messages := uint64(int64(workingSet) / int64(s.Group.Count) / s.RecordSize())
 	start := time.Now()

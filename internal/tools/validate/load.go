@@ -30,6 +30,8 @@ type clusterLoad struct {
 	steady bool
 	// inPhase writes all files back at the same times, as after a load has started on all streams at once.
 	inPhase bool
+	// singleDeliveries makes consumers take one message at a time and never poll, as the cost model assumes.
+	singleDeliveries bool
 	// agedBuckets replaces random values of each KV bucket beforehand, so that its blocks are being compacted.
 	agedBuckets bool
 	// duration is the time for which a steady load is planned; 0 is loadTime and a failover.
@@ -137,7 +139,12 @@ func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() err
 	}
 	l.placeConsumers(w, layout)
 	l.consumers.Observe = func(c jsload.Consumer, _ []byte) { l.received(ctx, c) }
-	l.consumers.PullBatch = 100
+	switch {
+	case !w.singleDeliveries:
+		l.consumers.PullBatch = 100
+	case len(l.behind) > 0: // only a pull consumer can set its own pace
+		l.consumers.PullBatch = 1
+	}
 	setup, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	err := l.consumers.Start(setup, layout)

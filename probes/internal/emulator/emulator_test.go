@@ -278,3 +278,11 @@ func TestUnreachedLimitStaysOutOfReach(t *testing.T) {
 		t.Errorf("%+v, want a plain stream with the same blocks", g)
 	}
 }
+
+func TestLongHistoryFitsSample(t *testing.T) {
+	w := workloadtest.OneGroup(func(g *group, _ *server) { g.Config.MaxMsgsPerSubject = 10_000_000 })
+	g := Config{Workload: w, Fraction: 1, SampleBytes: MinSampleBytes}.ScaledWorkload().Streams[0]
+	if KeyBytes(g) > MinSampleBytes || g.Keys < g.Count || g.History() == 0 {
+		t.Errorf("%+v, want a key for each bucket within the sample", g)
+	}
+}

@@ -77,6 +77,10 @@ func (p Config) ScaledWorkload() workload.Workload {
 		g := &w.Streams[i]
 		totalValues := min(maxKeyValues, int(p.SampleBytes/g.RecordSize()))
 		groupValues := totalValues / max(1, groupsWithKeys)
+		if g.History() > 0 { // each stream has a key, whose history must fit too
+			g.Config.MaxMsgsPerSubject = min(g.History(), max(1, groupValues/g.Count))
+			g.Keys = max(g.Keys, g.Count)
+		}
 		maxKeys := max(1, groupValues/valuesPerKey(*g))
 		g.Keys = min(g.Keys, maxKeys)
 	}
@@ -135,9 +139,8 @@ func similarStreamSets(w workload.Workload, horizon time.Duration) []similarStre
 			count := max(1, position/growthDivisor)
 			count = min(count, g.Count-position)
 			content := w.SteadyState(i, position, messagesPerBlock, horizon)
-			if g.EraseRate > 0 && content.Prefill > 0 { // the newest block may be fuller in another stream or round
-				content.Prefill += messagesPerBlock
-			}
+			content.Prefill -= content.Padding // it differs between streams; see erasedBlockBytes
+			content.Skipped = min(content.Skipped, content.Prefill)
 			sets = append(sets, similarStreams{StreamGroup: g, count: int64(count), blockSize: blockSize, content: content})
 			position += count
 		}
@@ -181,6 +184,17 @@ func (f Footprint) plus(other Footprint) Footprint {
 	return Footprint{Bytes: f.Bytes + other.Bytes, Files: f.Files + other.Files}
 }
 
+// erasedBlockBytes returns the size of the newest blocks that erases rewrite, with the copies that they write. Both
+// are half full on average, and one stream of each group may have a full block.
+func erasedBlockBytes(w workload.Workload) int64 {
+	return workload.Sum(w, func(g workload.StreamGroup) int64 {
+		if !w.Server.ErasesFromFilledBlocks(g) {
+			return 0
+		}
+		return int64(g.Count+1) * w.Server.BlockSize(g)
+	})
+}
+
 // emulationFootprint returns the space for the streams of w, with their Raft logs and the small files.
 func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 	const (
@@ -194,7 +208,7 @@ func emulationFootprint(w workload.Workload, horizon time.Duration) Footprint {
 		bytes := set.count * set.spacePerStream(horizon)
 		total = total.plus(Footprint{Bytes: bytes, Files: filesPerMiB * bytes / (1 << 20)})
 	}
-	total.Bytes += total.Files * bytesPerFile
+	total.Bytes += total.Files*bytesPerFile + erasedBlockBytes(w)
 	return total
 }
 
@@ -215,7 +229,7 @@ func emulationMemory(w workload.Workload, horizon time.Duration) int64 {
 		bytesPerConsumer = 16 << 10 // besides one message
 		bytesPerKey      = 800
 	)
-	var bytes int64
+	bytes := 2 * erasedBlockBytes(w) // in the heap and in the page cache
 	for _, set := range similarStreamSets(w, horizon) {
 		buffers := int64(buffersPerStream)
 		for _, cursor := range set.content.Cursors {
