@@ -36,7 +36,9 @@ jobs:
             flags: --save output
           - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: --save output }
           - { experiment: startup, packages: fuse3 }
-          - { experiment: demand, packages: fuse3 strace }
+          # All cases of demand together exceed the timeout.
+          - { experiment: demand, packages: fuse3, flags: --case ^R1 }
+          - { experiment: demand, packages: fuse3, flags: --case ^R3 }
           - { experiment: random-reads, packages: fuse3, flags: --save output }
           - { experiment: orders, packages: fuse3, flags: --save output }
           - { experiment: cluster, packages: fuse3 }
