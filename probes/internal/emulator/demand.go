@@ -95,15 +95,13 @@ func (m *demandMeter) sample(now time.Time) {
 	for _, g := range m.round.groups {
 		counts.addGroup(m.round.workload.Server, g)
 	}
-	w := m.round.workload
-	smallWrites := counts.stateWrites + counts.fsyncs
-	rewritten := workload.Sum(w, w.Server.RewriteThroughput) * counts.seconds
-	requested := counts.streamBytes + counts.logBytes + rewritten + smallWrites*workload.SmallWriteBytes
-	switch {
-	case float64(dirtied) < counts.streamBytes/2: // the kernel misses the writes of some file systems, such as FUSE
-		counts.dirtiedBytes = requested
-	case w.WaitsForFsync(): // after each fsync, it counts a whole large folio again, although only a part is written
-		counts.dirtiedBytes = min(counts.dirtiedBytes, requested)
+	// On some file systems, such as FUSE, the kernel misses the writes. The emulator's counts replace them.
+	kernelMissesWrites := float64(dirtied) < counts.streamBytes/2
+	if kernelMissesWrites {
+		w := m.round.workload
+		smallWrites := counts.stateWrites + counts.fsyncs
+		rewritten := workload.Sum(w, w.Server.RewriteThroughput) * counts.seconds
+		counts.dirtiedBytes = counts.streamBytes + counts.logBytes + rewritten + smallWrites*workload.SmallWriteBytes
 	}
 	m.samples = append(m.samples, counts)
 }

@@ -162,7 +162,8 @@ func evictBlock(path string) (*measure.Cache, error) {
 	return cache, err
 }
 
-// fillNew stores the messages that are not written back at the start, and loads the oldest block.
+// fillNew stores the messages that are not written back at the start, and loads the oldest and the newest
+// block, which a running server has in memory.
 func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
 	noSync := func() error { return nil }
 	if err := s.fillInChunks(ctx, filler, s.store, s.steady.Dirty, noSync); err != nil {
@@ -173,8 +174,9 @@ func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
 	if s.steady.Prefill == 0 || state.Msgs == 0 {
 		return nil
 	}
-	_, err := s.store.LoadMsg(state.FirstSeq)
-	return err
+	_, oldestErr := s.store.LoadMsg(state.FirstSeq)
+	_, newestErr := s.store.LoadMsg(state.LastSeq)
+	return cmp.Or(oldestErr, newestErr)
 }
 
 // fillInChunks appends count messages to store, and calls afterChunk after each prefillChunk. At the filler's

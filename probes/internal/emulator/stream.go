@@ -33,7 +33,8 @@ type emulatedStream struct {
 
 	blockSize     int64
 	steady        workload.SteadyState
-	lastPrefilled uint64 // the last sequence before the load
+	lastPrefilled uint64     // the last sequence before the load
+	dueErases     []streamOp // of the batch that is being stored; only applyPublish uses it
 
 	mu sync.Mutex
 	// awaitedAcks has, by sequence, the number of consumers that have yet to acknowledge a message. It is
@@ -280,7 +281,7 @@ func (s *emulatedStream) apply(op streamOp) error {
 }
 
 // applyPublish stores a message, records its latency, and wakes its consumers. If the workload erases the
-// message, it submits that next.
+// message, it submits that once the whole batch is stored, since a client needs the ack first.
 func (s *emulatedStream) applyPublish(op streamOp) error {
 	readers := s.CountReaders(op.slot)
 	seq, err := s.storeMessage(op, readers)
@@ -304,9 +305,14 @@ func (s *emulatedStream) applyPublish(op streamOp) error {
 	}
 	wasStored := seq > 0 // interest retention drops a message that has no readers
 	if wasStored && s.Erases(op.number) {
-		return s.log.submit(streamOp{removeSeq: seq, erase: true})
+		s.dueErases = append(s.dueErases, streamOp{removeSeq: seq, erase: true})
 	}
-	return nil
+	if len(s.dueErases) == 0 || (op.number+1)%s.Group.BatchSize() != 0 {
+		return nil
+	}
+	err = s.log.submit(s.dueErases...)
+	s.dueErases = s.dueErases[:0]
+	return err
 }
 
 // storeMessage stores a message that a number of consumers will read, and counts its I/O. A KV put may first
