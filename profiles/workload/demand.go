@@ -45,6 +45,10 @@ const (
 	consumerEntryBytes = 100 // per delivery or ack in a consumer's Raft log
 )
 
+// HeartbeatInterval is the time after which a consumer without messages sends its client a heartbeat, and looks for
+// messages again. It is the default of Fetch in nats.go, and of its ordered push consumers.
+const HeartbeatInterval = 5 * time.Second
+
 // Costs of ext4 and the volume.
 const (
 	// SmallWriteBytes is what a small write costs on a device: one block of the file system.

@@ -26,6 +26,12 @@ func TestDemand(t *testing.T) {
 			g.Count, g.Rate, g.Size, c.Count, c.Fanout = 3, 200, 650, 4150, fanout
 		})
 	}
+	quiet := func(replicas int) Demand {
+		return with(func(g *StreamGroup, c *ConsumerGroup) { g.Count, g.Rate, g.Replicas, c.Count = 2, 8, replicas, 100 })
+	}
+	frequentSyncs := of(Server{SyncInterval: SyncInterval(time.Second)}, StreamGroup{
+		Count: 2, Rate: 8, Size: 32 << 10, Replicas: 1, Consumers: []ConsumerGroup{{Count: 2}},
+	}).Demand()
 	watched := with(func(g *StreamGroup, c *ConsumerGroup) {
 		g.Count, g.Rate, c.Count, c.Fanout = 1, 10, 587, 587
 		g.SetKind(KindKV)
@@ -65,7 +71,10 @@ func TestDemand(t *testing.T) {
 		{"a small stream's writes", small.WriteThroughput, 0.5e6, 1e6},
 		{"a small stream's reads", small.ReadThroughput, 0, 0},
 		{"150 consumers", sized(4, 150).StateWrites, 1500, 1500},
-		{"filtered consumers", fannedOut(0).StateWrites, 399, 401},
+		{"filtered consumers", fannedOut(0).StateWrites, 1100, 1160},
+		{"quiet consumers", quiet(3).StateWrites, 31, 33},
+		{"quiet consumers, R1", quiet(1).StateWrites, 15, 17},
+		{"compaction of the oldest blocks", frequentSyncs.WriteThroughput, 0.6e6, 0.75e6},
 		{"unfiltered consumers", fannedOut(1383).StateWrites, 41_500, 41_500},
 		{"replaying consumers", replaying.WriteIOPS, 1900, 2200},
 		{"no consumers", sized(4, 0).WriteIOPS, 1, 20},
@@ -85,7 +94,7 @@ func TestDemand(t *testing.T) {
 		{"200 synced batches", single(syncAlways, StreamGroup{Rate: 2000, AtomicBatch: 10}).Fsyncs, 1190, 1210},
 		{"serial fsyncs", of(syncAlways, StreamGroup{Rate: 2324, Replicas: 1}).SerialFsyncs(), 2324, 2324},
 		{"serial fsyncs of the busiest stream", of(syncAlways, mixed().Streams...).SerialFsyncs(), 5000, 5000},
-		{"a short sync interval", shortInterval.WriteThroughput, 4e6, 6e6},
+		{"a short sync interval", shortInterval.WriteThroughput, 6e6, 8e6},
 		{"space for 61 GiB", large.Space, 80 << 30, 85 << 30},
 		{"space for many small streams", many.Space, 32 << 30, 70 << 30},
 	} {

@@ -114,7 +114,23 @@ func (s Server) maxWriteback(size float64) float64 {
 
 // BlockThroughput returns the bytes per second that the streams of g write to their blocks on the disk.
 func (s Server) BlockThroughput(g StreamGroup) float64 {
-	return s.appendThroughput(g) + s.RewriteThroughput(g)
+	return s.appendThroughput(g) + s.trimThroughput(g) + s.RewriteThroughput(g)
+}
+
+// trimThroughput returns the bytes per second that the periodic sync writes to compact the oldest blocks of g
+// (fileStore.syncBlocks in filestore.go). It copies what is left of a block that is more than half deleted, which
+// is an eighth of a block per sync on average. Frequent syncs copy a half, a quarter and so on: one block per block.
+func (s Server) trimThroughput(g StreamGroup) float64 {
+	if !g.DeletesOldest() {
+		return 0
+	}
+	oldestBlocks := float64(g.Count) * largeBlock
+	deleted := g.keptRate() * float64(g.RecordSize())
+	trimmed := min(deleted, oldestBlocks/8/s.SyncInterval.Period().Seconds())
+	if size, known := g.FullSize(); known { // the newest block is never compacted
+		trimmed *= min(1, float64(size)/oldestBlocks)
+	}
+	return trimmed
 }
 
 // appendThroughput returns the bytes per second of new messages that the streams of g write to the disk.
@@ -249,7 +265,24 @@ func (g StreamGroup) updateRates(c ConsumerGroup) (updates, bursts float64) {
 	if g.OldMessageRate(c) > 0 {
 		return updates, updates
 	}
-	return updates, min(updates, deliveryAndAck*g.PublishRate()/float64(g.Count))
+	bursts = min(updates, deliveryAndAck*g.PublishRate()/float64(g.Count))
+	skips := g.skipRate(c)
+	return updates + skips, bursts + skips
+}
+
+// skipRate returns how often per second one consumer of c records that it has skipped the messages of other
+// subjects. A replicated consumer does so at a heartbeat, if its stream has grown by two or more messages
+// (consumer.getNextMsg in consumer.go).
+func (g StreamGroup) skipRate(c ConsumerGroup) float64 {
+	if !g.Replicates(c.Config) {
+		return 0
+	}
+	deliveries := g.deliveryRate(c)
+	otherMessages := g.Rate/float64(g.Count) - deliveries
+	maxHeartbeats := 1 / HeartbeatInterval.Seconds()
+	heartbeats := maxHeartbeats - deliveries/2 // a delivery restarts the timer, on average halfway through
+	secondMessages := otherMessages - maxHeartbeats
+	return max(0, min(heartbeats, secondMessages))
 }
 
 // StateWriteRate returns the writes per second to the state files of all consumers of g.

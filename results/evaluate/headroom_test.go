@@ -68,7 +68,7 @@ func TestHeadroom(t *testing.T) {
 		{"600 IOPS", capacityRun(t, unchanged, 600, 125e6, 0), results.Pass, metrics.ThroughputShare, 7.6},
 		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, metrics.IOPSShare, 0.15},
 		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, metrics.IOPSShare, 0.1},
-		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.37},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.33},
 		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.ThroughputShare, 0.13},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, metrics.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, metrics.PublishRate, 0.75},

@@ -100,7 +100,7 @@ func TestConclusion(t *testing.T) {
 	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (4.49× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
+		"a sustains the workload (4.48× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
 		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", complete(passRun(t)))),
 		"No candidate sustains":                                     newComparison(t, compare.Options{}, group("a", failRun(t))),
 		"No candidate is known to sustain":                          newComparison(t, compare.Options{}, none),

@@ -105,7 +105,7 @@ func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error
 	}
 	config.DeliverSubject = js.Conn().NewInbox()
 	config.FlowControl = true
-	config.IdleHeartbeat = 5 * time.Second
+	config.IdleHeartbeat = workload.HeartbeatInterval
 	consumer, err := js.CreateOrUpdatePushConsumer(ctx, s.Name, config)
 	if err == nil {
 		_, err = consumer.Consume(receive)

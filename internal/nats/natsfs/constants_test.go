@@ -47,7 +47,7 @@ func checkConstants(nats source) error {
 		}
 	}
 	ops := nats.iotas("server", "entryOp")
-	if ops["updateDeliveredOp"] != updateDeliveredOp || ops["updateAcksOp"] != updateAcksOp {
+	if ops["updateDeliveredOp"] != updateDeliveredOp || ops["updateAcksOp"] != updateAcksOp || ops["updateSkipOp"] != updateSkipOp {
 		errs = append(errs, errors.New("the operations of a consumer's Raft log have other numbers"))
 	}
 	return errors.Join(errs...)

@@ -53,6 +53,9 @@ func (c *Consumer) Deliver(d Delivery) error {
 // Ack records the acknowledgement of a delivery.
 func (c *Consumer) Ack(d Delivery) error { return c.store.UpdateAcks(d.ConsumerSeq, d.StreamSeq) }
 
+// Skip records that the consumer has no message up to a stream sequence.
+func (c *Consumer) Skip(streamSeq uint64) { c.store.UpdateStarting(streamSeq) }
+
 // Snapshot returns the state as a Raft snapshot holds it.
 func (c *Consumer) Snapshot() ([]byte, error) { return c.store.EncodedState() }
 
@@ -60,6 +63,7 @@ func (c *Consumer) Snapshot() ([]byte, error) { return c.store.EncodedState() }
 const (
 	updateDeliveredOp = 7
 	updateAcksOp      = 8
+	updateSkipOp      = 10
 )
 
 // DeliveryEntry returns the Raft entry of a delivery (updateDelivered in nats-server's consumer.go).
@@ -72,7 +76,12 @@ func DeliveryEntry(d Delivery) []byte {
 // AckEntry returns the Raft entry of an acknowledgement (updateAcks in nats-server's consumer.go).
 func AckEntry(d Delivery) []byte { return sequencesEntry(updateAcksOp, d) }
 
-// sequencesEntry returns the part that both kinds of entry share: the operation and the two sequences of d.
+// SkipEntry returns the Raft entry of Consumer.Skip (updateSkipped in nats-server's consumer.go).
+func SkipEntry(streamSeq uint64) []byte {
+	return binary.LittleEndian.AppendUint64([]byte{updateSkipOp}, streamSeq+1)
+}
+
+// sequencesEntry returns the part that a delivery and an ack share: the operation and the two sequences of d.
 func sequencesEntry(op byte, d Delivery) []byte {
 	entry := make([]byte, 0, 32) // with capacity for the rest of a delivery's entry
 	entry = append(entry, op)

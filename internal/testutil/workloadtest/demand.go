@@ -83,7 +83,8 @@ var demandRows = []demandRow{
 	{group: "consumers: [{count: 100}]"},
 	{group: "consumers: [{count: 10, fanout: 5}]"},
 	{group: "consumers: [{count: 2, lag: 10m}]"},
-	{group: "rate: 2, size: 256, stored: 10GiB, consumers: [{count: 10, replay_rate: 100}]"},
+	// A reader must leave its block within 30 s. A run otherwise evicts that block, and a server loads it again.
+	{group: "rate: 2, size: 8KiB, stored: 10GiB, consumers: [{count: 10, replay_rate: 100}]"},
 	{group: "consumers: [{count: 2, config: {ack_policy: none}}]", variants: bothSyncs},
 	{group: "consumers: [{count: 2, config: {ack_policy: all}}]"},
 	{group: "consumers: [{count: 2, config: {mem_storage: true}}]", variants: bothSyncs},

@@ -3,6 +3,7 @@ package emulator
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,8 @@ type emulatedConsumer struct {
 	cursor workload.Cursor // zero unless the consumer lags or replays, and so reads old messages
 	passed atomic.Int64    // the number of sequences that the cursor has moved through
 
+	delivered uint64 // the number of deliveries; only the goroutine of deliverMessages uses it
+
 	mu             sync.Mutex
 	pending        int          // deliveries that are submitted but not complete
 	oldestPending  time.Time    // approximately when the message of the oldest pending delivery was stored
@@ -32,11 +35,19 @@ type emulatedConsumer struct {
 	lastStateWrite time.Time    // in the future while a write is scheduled
 }
 
-// consumerOp is a delivery or its acknowledgement.
+// consumerOp is an update of a consumer's state.
 type consumerOp struct {
-	natsfs.Delivery
-	ack bool
+	natsfs.Delivery // only StreamSeq is set for opSkip
+	kind            consumerOpKind
 }
+
+type consumerOpKind int
+
+const (
+	opDeliver consumerOpKind = iota
+	opAck
+	opSkip // the messages up to StreamSeq are for other consumers
+)
 
 // ackDelay is the client's time from a delivery to its ack. Without a delay, the delivery and the ack would
 // often share a state write, which they do not on a server.
@@ -58,10 +69,14 @@ func newEmulatedConsumer(s *emulatedStream, consumer jsload.Consumer) *emulatedC
 
 // raftEntry returns the Raft entry of op.
 func (op consumerOp) raftEntry() []byte {
-	if op.ack {
+	switch op.kind {
+	case opAck:
 		return natsfs.AckEntry(op.Delivery)
+	case opSkip:
+		return natsfs.SkipEntry(op.StreamSeq)
+	default:
+		return natsfs.DeliveryEntry(op.Delivery)
 	}
-	return natsfs.DeliveryEntry(op.Delivery)
 }
 
 // open opens the consumer's files, and starts the goroutines that deliver and acknowledge its messages.
@@ -80,7 +95,7 @@ func (c *emulatedConsumer) open(ctx context.Context) error {
 		next = func() (uint64, time.Time, error) { return c.nextOldMessage(reader, start) }
 		go c.notifyWhenDue()
 	}
-	go func() { s.failOn(c.deliverMessages(next)) }()
+	go func() { s.failOn(c.deliverMessages(reader, next)) }()
 	go func() { s.failOn(c.sendAcks()) }()
 	return nil
 }
@@ -192,42 +207,72 @@ func (c *emulatedConsumer) awaitSignal(signals <-chan struct{}) bool {
 // nextMessageFunc returns the next message of a consumer, like natsfs.Reader.Next. seq is 0 if there is none.
 type nextMessageFunc func() (seq uint64, stored time.Time, err error)
 
-// deliverMessages delivers the available messages each time that the consumer is woken, with at most
-// MaxAckPending pending at once. It runs until the emulator is closed.
-func (c *emulatedConsumer) deliverMessages(next nextMessageFunc) error {
-	var delivered uint64
-	for c.awaitSignal(c.wake) {
-		c.mu.Lock()
-		limit := natsfs.MaxAckPending - c.pending
-		c.mu.Unlock()
-		ops, err := c.readDeliveries(next, delivered, limit)
+// deliverMessages delivers the available messages each time that the consumer is woken, and after each
+// workload.HeartbeatInterval without that. next reads from reader. It runs until the emulator is closed.
+func (c *emulatedConsumer) deliverMessages(reader *natsfs.Reader, next nextMessageFunc) error {
+	if !c.awaitSignal(c.stream.started) {
+		return nil
+	}
+	heartbeat := time.NewTimer(rand.N(workload.HeartbeatInterval)) // clients do not start together
+	defer heartbeat.Stop()
+	for {
+		var err error
+		select {
+		case <-c.wake:
+			err = c.deliverAvailable(next)
+		case <-heartbeat.C:
+			err = c.deliverOrSkip(reader, next)
+		case <-c.stream.closed:
+			return nil
+		}
 		if err != nil {
 			return err
 		}
-		delivered += uint64(len(ops))
-		if len(ops) == limit { // more messages may be waiting, so try again once acks have had time to arrive
-			time.Sleep(ackDelay)
-			c.notify()
-		}
-		if len(ops) == 0 {
-			continue
-		}
-		c.mu.Lock()
-		if c.pending == 0 {
-			c.oldestPending = ops[0].Stored
-		}
-		c.pending += len(ops)
-		c.mu.Unlock()
-		if err := c.log.submit(ops...); err != nil {
-			return err
-		}
+		heartbeat.Reset(workload.HeartbeatInterval)
 	}
-	return nil
 }
 
-// readDeliveries reads up to limit messages and returns their deliveries. delivered is the number of earlier
-// deliveries.
-func (c *emulatedConsumer) readDeliveries(next nextMessageFunc, delivered uint64, limit int) ([]consumerOp, error) {
+// deliverOrSkip is deliverAvailable at a heartbeat. If a replicated consumer finds no message, but passes two or
+// more of other subjects, it tells its replicas (consumer.getNextMsg in nats-server's consumer.go).
+func (c *emulatedConsumer) deliverOrSkip(reader *natsfs.Reader, next nextMessageFunc) error {
+	position, delivered := reader.Position(), c.delivered
+	if err := c.deliverAvailable(next); err != nil {
+		return err
+	}
+	skippedSeveral := c.delivered == delivered && reader.Position() >= position+2
+	if !skippedSeveral || !c.log.replicated() || c.readsOldMessages() {
+		return nil
+	}
+	return c.log.submit(consumerOp{kind: opSkip, Delivery: natsfs.Delivery{StreamSeq: reader.Position() - 1}})
+}
+
+// deliverAvailable delivers the available messages, with at most MaxAckPending pending at once.
+func (c *emulatedConsumer) deliverAvailable(next nextMessageFunc) error {
+	c.mu.Lock()
+	limit := natsfs.MaxAckPending - c.pending
+	c.mu.Unlock()
+	ops, err := c.readDeliveries(next, limit)
+	if err != nil {
+		return err
+	}
+	if len(ops) == limit { // more messages may be waiting, so try again once acks have had time to arrive
+		time.Sleep(ackDelay)
+		c.notify()
+	}
+	if len(ops) == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	if c.pending == 0 {
+		c.oldestPending = ops[0].Stored
+	}
+	c.pending += len(ops)
+	c.mu.Unlock()
+	return c.log.submit(ops...)
+}
+
+// readDeliveries reads up to limit messages and returns their deliveries.
+func (c *emulatedConsumer) readDeliveries(next nextMessageFunc, limit int) ([]consumerOp, error) {
 	var ops []consumerOp
 	for len(ops) < limit {
 		seq, stored, err := next()
@@ -237,10 +282,10 @@ func (c *emulatedConsumer) readDeliveries(next nextMessageFunc, delivered uint64
 		if seq == 0 { // no message is available
 			break
 		}
-		delivered++
-		delivery := natsfs.Delivery{ConsumerSeq: delivered, StreamSeq: seq, Stored: stored}
+		c.delivered++
+		delivery := natsfs.Delivery{ConsumerSeq: c.delivered, StreamSeq: seq, Stored: stored}
 		if c.replays() { // a replay goes back in the stream, but a consumer's state can only advance
-			delivery.StreamSeq = delivered
+			delivery.StreamSeq = c.delivered
 		}
 		ops = append(ops, consumerOp{Delivery: delivery})
 	}
@@ -268,7 +313,10 @@ func (c *emulatedConsumer) apply(op consumerOp) error {
 	if err := c.updateState(op); err != nil {
 		return fmt.Errorf("update the state of a consumer: %w", err)
 	}
-	if !op.ack && c.sendsAcks() {
+	switch {
+	case op.kind == opSkip:
+		return nil
+	case op.kind == opDeliver && c.sendsAcks():
 		c.scheduleAck(op.Delivery)
 		return nil
 	}
@@ -279,7 +327,7 @@ func (c *emulatedConsumer) apply(op consumerOp) error {
 func (c *emulatedConsumer) scheduleAck(delivery natsfs.Delivery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unsentAcks = append(c.unsentAcks, consumerOp{Delivery: delivery, ack: true})
+	c.unsentAcks = append(c.unsentAcks, consumerOp{Delivery: delivery, kind: opAck})
 	if len(c.unsentAcks) == 1 {
 		signal(c.ackDue)
 	}
@@ -302,10 +350,15 @@ func (c *emulatedConsumer) updateState(op consumerOp) error {
 		return nil
 	}
 	c.countStateWrite()
-	if op.ack {
+	switch op.kind {
+	case opAck:
 		return c.state.Ack(op.Delivery)
+	case opSkip:
+		c.state.Skip(op.StreamSeq)
+		return nil
+	default:
+		return c.state.Deliver(op.Delivery)
 	}
-	return c.state.Deliver(op.Delivery)
 }
 
 // countStateWrite counts the write that an update of the state causes on a fast volume. nats-server writes

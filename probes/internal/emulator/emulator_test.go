@@ -286,3 +286,41 @@ func TestLongHistoryFitsSample(t *testing.T) {
 		t.Errorf("%+v, want a key for each bucket within the sample", g)
 	}
 }
+
+// At a heartbeat, a replicated consumer saves its position if it has passed several messages for other consumers.
+func TestHeartbeatSavesSkippedMessages(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		replicas, messages int
+		writes             int64
+	}{
+		"R3":              {3, 2, 1},
+		"R3, one message": {3, 1, 0},
+		"R1":              {1, 2, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			filtered := func(g *group, _ *server) { g.Count, g.Replicas, g.Consumers[0].Count = 1, tt.replicas, 3 }
+			e := openIdle(t, workloadtest.OneGroup(filtered))
+			s := e.streams[0]
+			c := s.consumers[2]
+			reader := s.store.NewReader(c.Filter)
+			for n := range int64(tt.messages) {
+				if _, err := s.storeMessage(s.publishOp(n), 0); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := c.deliverOrSkip(reader, reader.Next); err != nil {
+				t.Fatal(err)
+			}
+			eventually(t, e, "the Raft entries", func() bool {
+				c.log.mu.Lock()
+				defer c.log.mu.Unlock()
+				return len(c.log.queue) == 0 && s.group.stateWrites.Load() >= tt.writes
+			})
+			if got := s.group.stateWrites.Load(); got != tt.writes {
+				t.Errorf("%d state writes, want %d", got, tt.writes)
+			}
+		})
+	}
+}
