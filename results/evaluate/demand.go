@@ -54,10 +54,11 @@ func DemandOf(rec *results.Recording) *Demand {
 	}
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
-	// The device's IOPS understate the demand if the device is not visible, or if the volume was overloaded
-	// and writes were coalesced. The IOPS that the stores requested then take their place.
+	// The device's IOPS understate the demand if the device is not visible, or if the volume or the CPUs were
+	// overloaded and writes were coalesced. The IOPS that the stores requested then take their place.
 	requested := median(metrics.DemandProcessIOPS)
-	overloaded := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec)
+	cpus := rec.Rounds.Readings(metrics.DemandProcessIOPS).Rounds().CPUUse().Limit()
+	overloaded := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec) || cpus >= measure.CPUsContended
 	coalesced := overloaded && requested > d.WriteIOPS
 	deviceInvisible := d.WriteIOPS == 0
 	if deviceInvisible || coalesced {

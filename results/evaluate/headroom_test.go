@@ -231,6 +231,20 @@ func TestDemand(t *testing.T) {
 	}
 }
 
+// Consumers that wait for a CPU save their state less often, which must not lower the demand.
+func TestDemandUnderCPUContention(t *testing.T) {
+	const completed, requested = 400, 900
+	for cpu, want := range map[measure.CPU]float64{{Busy: 0.9, Own: 0.8}: completed, {Busy: 1, Own: 0.1}: requested} {
+		run := runtest.Empty(t)
+		runtest.AddDemand(run, runtest.Demand{IOPS: completed, RequestedIOPS: requested, Written: 2e6})
+		runtest.AddScalar(run, metrics.WriteIOPS, 3000)
+		run.Rounds[0].System.CPU = &cpu
+		if got := evaluate.Run(run).Demand.WriteIOPS; got != want {
+			t.Errorf("%+v: %v IOPS, want %v", cpu, got, want)
+		}
+	}
+}
+
 // The requested IOPS overstate the demand where the device merges writes, so a stall alone must not select them.
 func TestDemandWithStalledWrites(t *testing.T) {
 	const completed, requested = 400, 900
