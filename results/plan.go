@@ -1,6 +1,7 @@
 package results
 
 import (
+	"slices"
 	"time"
 
 	"storebench/results/measure"
@@ -21,6 +22,19 @@ type Plan struct {
 	Unfinished bool `json:"unfinished,omitempty"`
 	// MachineLimit is the resource of the machine that sets the highest load that a trial can run.
 	MachineLimit measure.Resource `json:"machine_limit,omitempty"`
+}
+
+// CheckWithFaults returns a copy of the plan's check that also has the VolumeFaults of the trials, since those fail
+// the volume at any load.
+func (p *Plan) CheckWithFaults() *Run {
+	run := p.Check
+	run.Incidents = slices.Clone(run.Incidents)
+	for _, in := range p.Incidents {
+		if slices.Contains(VolumeFaults, in.Kind) {
+			run.Incidents = append(run.Incidents, in)
+		}
+	}
+	return &run
 }
 
 // Trial is a check with a multiple of the plan's workload. A trial runs only the steps under load. The rounds

@@ -27,6 +27,24 @@ func TestRankingExitCode(t *testing.T) {
 	}
 }
 
+// A fault in a trial fails the volume in a comparison, as it does in the report of the plan.
+func TestComparePlanWithFault(t *testing.T) {
+	t.Parallel()
+	healthy := filepath.Join(repositoryRoot, "docs", "samples", "capacity.json.zst")
+	for _, kind := range results.VolumeFaults {
+		file := runtest.ReadFile(t, healthy)
+		file.Plan.Check.ID = "faulty"
+		file.Plan.Incidents = []results.Incident{{Kind: kind, Step: "workload", At: file.Plan.Ended}}
+		faulty := filepath.Join(t.TempDir(), "plan.json")
+		if err := saveRun(t.Context(), faulty, file); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := executeRoot(t, "compare", "--fail-on-regression", "20%", healthy, faulty); exitCode(err) != exitFail {
+			t.Errorf("%s: %v, want exit code %d", kind, err, exitFail)
+		}
+	}
+}
+
 // savedBench writes the result file of a benchmark to dir, and returns its path.
 func savedBench(t *testing.T, dir string) string {
 	t.Helper()

@@ -46,7 +46,7 @@ func readCheck(ctx context.Context, path string) (*results.Run, error) {
 	case file.Bench != nil:
 		return nil, usagef("%s: %w", path, errBenchmark)
 	case file.Plan != nil:
-		return &file.Plan.Check, nil
+		return file.Plan.CheckWithFaults(), nil
 	}
 	return file.Check, nil
 }
