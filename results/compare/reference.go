@@ -62,13 +62,14 @@ func (c *Comparison) moveReferenceFirst() error {
 }
 
 // statusAgainst returns the candidate's status in the regression gate before any metric is compared. It is
-// inconclusive if a result is missing on either side. c.Unmatched must be set.
+// inconclusive if a result is missing on either side, or the verdict of the candidate is undecided. c.Unmatched must be set.
 func (c *Candidate) statusAgainst(reference *Candidate) results.Status {
 	partial := slices.ContainsFunc(slices.Concat(reference.Runs, c.Runs), isPartial)
+	undecided := c.HasResult() && !c.Sustains() && !c.Fails()
 	switch {
 	case c.failsAgainst(reference):
 		return results.Fail
-	case len(c.Runs) == 0, len(c.Unmatched) > 0, partial, c.Missing.Any():
+	case len(c.Runs) == 0, undecided, len(c.Unmatched) > 0, partial, c.Missing.Any():
 		return results.Inconclusive
 	}
 	return results.Pass
@@ -85,7 +86,7 @@ func (c *Comparison) Blind() (blind []results.Change) {
 	return blind
 }
 
-// Failed returns the candidates that fail the regression gate whatever their metrics: they fail while the
+// Failed returns the candidates that fail the regression gate whatever their metrics: they fail while a run of the
 // reference does not, or their volume hung or returned an error. It returns nil without a gate.
 func (c *Comparison) Failed() (failed []*Candidate) {
 	if !c.HasReference() || !c.HasGate() {
@@ -101,7 +102,9 @@ func (c *Comparison) Failed() (failed []*Candidate) {
 
 // failsAgainst reports whether the candidate fails the regression gate whatever its metrics; see Failed.
 func (c *Candidate) failsAgainst(reference *Candidate) bool {
-	newlyFails := c.Fails() && !reference.Fails()
+	didNotFail := func(s Source) bool { return *s.Verdict != results.Fail }
+	alwaysFailed := reference.Fails() && !slices.ContainsFunc(reference.Runs, didNotFail)
+	newlyFails := c.Fails() && !alwaysFailed
 	return newlyFails || slices.ContainsFunc(c.Runs, hadVolumeFault)
 }
 

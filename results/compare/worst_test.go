@@ -43,3 +43,32 @@ func TestWorstRunDecides(t *testing.T) {
 		}
 	}
 }
+
+// The gate passes no run without a verdict, and one failed run of the base does not excuse a failure.
+func TestGateFollowsVerdicts(t *testing.T) {
+	ids := 0
+	run := func(backlog, steal float64) *results.Run {
+		r := runtest.Read(t, "../testdata/corpus/healthy.json.zst")
+		ids++
+		r.ID = fmt.Sprint(ids)
+		for _, reading := range r.Rounds.Readings(metrics.Backlog) {
+			*reading.Value = backlog
+			reading.System.CPU.Steal = steal
+		}
+		return r
+	}
+	const keptUp, fellBehind = 0, 3 // seconds
+	for name, tt := range map[string]struct {
+		base, changed []Source
+		want          results.Status
+	}{
+		"unchanged":             {sources(run(keptUp, 0)), sources(run(keptUp, 0)), results.Pass},
+		"undecided":             {sources(run(keptUp, 0)), sources(run(fellBehind, 0.25)), results.Inconclusive},
+		"one base run failed":   {sources(run(keptUp, 0), run(fellBehind, 0)), sources(run(fellBehind, 0)), results.Fail},
+		"every base run failed": {sources(run(fellBehind, 0)), sources(run(fellBehind, 0)), results.Pass},
+	} {
+		if c := compareWithGate(t, tt.base, tt.changed); *c.Status != tt.want {
+			t.Errorf("%s: %v, want %v", name, c.Status, tt.want)
+		}
+	}
+}

@@ -421,7 +421,7 @@ func (c Comparison) changeConclusion() string {
 		return "Possible regression " + beyondAllowed + ": " + list(undecided) +
 			". Noise or CPU contention can explain it"
 	case *c.Status != results.Pass:
-		return "No regression " + beyondAllowed + " was measured, but a run is incomplete"
+		return "No regression " + beyondAllowed + " was measured, but a run is incomplete or inconclusive"
 	case len(c.Blind()) > 0:
 		return "No regression " + beyondAllowed + " was detected"
 	}
