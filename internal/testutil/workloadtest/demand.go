@@ -55,7 +55,7 @@ var demandRows = []demandRow{
 	{group: "count: 20, consumers: [{count: 40}]"},
 	{group: "size: 256KiB"},
 	{group: "keys: 500, stored: 10GiB"},
-	{group: "get_rate: 4, stored: 32MiB"},
+	{group: "get_rate: 4, stored: 32MiB, working_set: 4MiB"},
 	{server: "memory_limit: 256MiB", group: largeStore + "get_rate: 2, stored: 640MiB"},
 	{server: "memory_limit: 256MiB", group: largeStore + "get_rate: 2, stored: 640MiB, working_set: 32MiB"},
 	{server: "memory_limit: 256MiB", group: largeStore + "keys: 10000, config: {max_msgs_per_subject: 1}"},

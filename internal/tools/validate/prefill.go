@@ -47,7 +47,7 @@ func (w clusterLoad) content(s *jsload.Stream) workload.SteadyState {
 	var more int64
 	if size, _ := g.FullSize(); g.GetRate > 0 && content.Limit > 0 {
 		more = int64(size)/int64(g.Count)/s.RecordSize() - content.Limit
-		content.Cold = false // the memory of the server decides
+		content.Cold = content.Cold && w.Server.Memory == 0 // otherwise, the memory of the server decides
 	}
 	for _, cursor := range content.Cursors {
 		if cursor.Span > 0 {
