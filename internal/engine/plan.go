@@ -250,6 +250,7 @@ func shortened(d, floor time.Duration) time.Duration {
 func (p *planner) trialRequest(w workload.Workload) Request {
 	profile := *p.req.Profile
 	profile.Workload = w
+	ResolveMemory(&profile.Workload, p.req.Host) // at a higher rate, subjects may reach their limit
 	profile.Thresholds = slices.Clone(profile.Thresholds)
 	for i := range profile.Thresholds {
 		profile.Thresholds[i].Inherited = true

@@ -5,6 +5,7 @@ package workload
 
 import (
 	"math"
+	"time"
 )
 
 const (
@@ -13,12 +14,17 @@ const (
 	// minOverwriteShare is the share of the messages below which overwrites are ignored. At this share, their
 	// blocks of 4 MiB add about 400 bytes of reads per message.
 	minOverwriteShare = 1e-4
+	// minBucketShare is the share of overwrites from which a stream runs as a KV bucket. Below it, another limit
+	// deletes most messages, oldest first, and the stream has both kinds of reads.
+	minBucketShare = 0.5
+	// serviceLife is the time after which a volume is assumed to be replaced.
+	serviceLife = 5 * 365 * 24 * time.Hour
 )
 
 // History returns the number of values that each key of a KV bucket keeps. It is 0 if g has no limit per
-// subject, or if its subjects stay well below that limit.
+// subject, or if most messages find their subject below that limit.
 func (g StreamGroup) History() int {
-	if g.overwriteShare() == 0 {
+	if g.overwriteShare() < minBucketShare {
 		return 0
 	}
 	return g.Config.MaxMsgsPerSubject
@@ -27,21 +33,23 @@ func (g StreamGroup) History() int {
 // Kind returns the kind as which g behaves. Unlike StreamConfig.Kind, it ignores a limit per subject that is out
 // of reach.
 func (g StreamGroup) Kind() string {
-	g.Config.MaxMsgsPerSubject = g.History()
+	if g.overwriteShare() == 0 {
+		g.Config.MaxMsgsPerSubject = 0
+	}
 	return g.Config.Kind()
 }
 
 // EffectiveKeys returns the number of keys over all streams, or 0 if messages have no keys. If Keys is not
 // set, a KV bucket has as many keys as fill Stored, or DefaultKeys if Stored is not set either.
 func (g StreamGroup) EffectiveKeys() int {
-	if g.History() == 0 {
+	if g.overwriteShare() == 0 {
 		return g.Keys
 	}
 	return g.limitedSubjects()
 }
 
-// SetKeys changes the number of keys for a smaller copy of g. A limit per subject that was out of reach stays
-// out of reach. It is raised rather than removed, because it still selects the block size.
+// SetKeys changes the number of keys for a smaller copy of g. Unless g is a KV bucket, the copy does not reach its
+// limit per subject. That limit is raised rather than removed, because it still selects the block size.
 func (g *StreamGroup) SetKeys(keys int) {
 	if g.Config.MaxMsgsPerSubject > 0 && g.History() == 0 {
 		g.Config.MaxMsgsPerSubject = math.MaxInt
@@ -66,14 +74,19 @@ func (g StreamGroup) limitedSubjects() int {
 	return max(filled, 1)
 }
 
-// fullHistoryBytes returns the bytes that g holds if every subject is at max_msgs_per_subject, or 0 without that
-// limit.
+// fullHistoryBytes returns the bytes that g holds if every subject is at max_msgs_per_subject. It returns 0 without
+// that limit, or if it is a safety cap that the subjects do not reach within serviceLife.
 func (g StreamGroup) fullHistoryBytes() float64 {
 	limit := g.Config.MaxMsgsPerSubject
 	if limit <= 0 {
 		return 0
 	}
-	return float64(g.limitedSubjects()) * float64(limit) * float64(g.RecordSize())
+	bytes := float64(g.limitedSubjects()) * float64(limit) * float64(g.RecordSize())
+	reachable := float64(g.Stored) + g.KeptBytes(serviceLife)
+	if limit > maxBucketHistory && bytes > reachable {
+		return 0
+	}
+	return bytes
 }
 
 // overwriteRate returns the puts per second that replace a value.
@@ -82,7 +95,8 @@ func (g StreamGroup) overwriteRate() float64 { return g.Rate * g.overwriteShare(
 // overwriteShare returns the share of the messages, from 0 to 1, that find their subject at its limit. It is below
 // 1 if another limit, such as a TTL, removes messages first. Each message goes to a random subject.
 func (g StreamGroup) overwriteShare() float64 {
-	if g.Config.Kind() != KindKV {
+	fullHistory := g.fullHistoryBytes()
+	if g.Config.Kind() != KindKV || fullHistory == 0 {
 		return 0
 	}
 	limit := float64(g.Config.MaxMsgsPerSubject)
@@ -91,7 +105,7 @@ func (g StreamGroup) overwriteShare() float64 {
 		atLimits, _ := g.LimitSize()
 		size = max(size, atLimits)
 	}
-	fill := min(1, float64(size)/g.fullHistoryBytes())
+	fill := min(1, float64(size)/fullHistory)
 
 	// Well below the limit, the messages of a subject have a Poisson distribution. Its tail is doubled so that
 	// the share reaches 1 in a full bucket. No more subjects than fill can be full, which decides a history of 1.

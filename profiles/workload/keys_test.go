@@ -2,6 +2,7 @@ package workload
 
 import (
 	"container/list"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ func TestUnreachedLimitPerSubjectChangesNothing(t *testing.T) {
 	for name, g := range map[string]StreamGroup{
 		"a week":     {Count: 4, Rate: 5000, Config: StreamConfig{MaxMsgsPerSubject: 1_000_000, MaxAge: 7 * day}},
 		"given keys": {Rate: 2000, Keys: 100_000, Config: StreamConfig{MaxMsgsPerSubject: 10_000, MaxAge: day}},
+		"63 years":   {Rate: 5000, Config: StreamConfig{MaxMsgsPerSubject: 1e9}},
 		"max_bytes":  {Rate: 500, Keys: 20_000, Config: StreamConfig{MaxMsgsPerSubject: 50, MaxBytes: 200e6}},
 		"max_msgs":   {Rate: 500, Config: StreamConfig{MaxMsgsPerSubject: 1000, MaxMsgs: 5e6}},
 		"stored":     {Rate: 500, Stored: 100 << 30, Config: StreamConfig{MaxMsgsPerSubject: 100_000}},
@@ -38,6 +40,21 @@ func TestUnreachedLimitPerSubjectChangesNothing(t *testing.T) {
 		if limited.HasRandomReads() || limited.Streams[0].EffectiveKeys() != g.Keys {
 			t.Errorf("%s is treated as a KV bucket", name)
 		}
+	}
+}
+
+// While a few messages reach the limit per subject, retention and lagging consumers still read the rest.
+func TestDemandAsLimitPerSubjectComesWithinReach(t *testing.T) {
+	g := StreamGroup{
+		Rate: 1000, Size: 16 << 10, Keys: 10_000, Config: StreamConfig{MaxAge: units.Duration(time.Hour)},
+		Consumers: []ConsumerGroup{{Count: 1, Lag: units.Duration(10 * time.Minute)}},
+	}
+	server := Server{Memory: 8 << 30}
+	plain := of(server, g).Demand()
+	g.Config.MaxMsgsPerSubject = 430 // the mean subject has 360 messages
+	d := of(server, g).Demand()
+	if d.RandomReads == 0 || math.Abs(d.ReadThroughput-d.RandomReads-plain.ReadThroughput) > 1 || d.Space > 1.01*plain.Space {
+		t.Errorf("got %+v, want a few random reads besides %+v", d, plain)
 	}
 }
 

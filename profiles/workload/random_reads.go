@@ -96,7 +96,10 @@ func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 // bucket, and the positions of the oldest values 1/√n.
 func (g StreamGroup) historyShare() float64 {
 	const deviations = 4 // the width of each touched region, in standard deviations
-	history := float64(max(1, g.History()))
+	history := 1.0
+	if g.Kind() == KindKV {
+		history = float64(g.Config.MaxMsgsPerSubject)
+	}
 	share := 0.0
 	if g.GetRate > 0 {
 		share += deviations / history

@@ -70,6 +70,7 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	record := float64(g.RecordSize())
 	streams := float64(g.Count)
 	erasesEveryMessage := g.Rate > 0 && g.keptRate() == 0
+	fullHistory := g.fullHistoryBytes()
 	limits := []struct {
 		basis SizeBasis
 		isSet bool
@@ -78,7 +79,7 @@ func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 		{ByMaxBytes, c.MaxBytes > 0, streams * float64(c.MaxBytes)},
 		{ByMaxMsgs, c.MaxMsgs > 0, streams * float64(c.MaxMsgs) * record},
 		{ByMaxAge, c.MaxAge > 0, g.KeptBytes(time.Duration(c.MaxAge))},
-		{ByKeys, c.MaxMsgsPerSubject > 0, g.fullHistoryBytes()},
+		{ByKeys, fullHistory > 0, fullHistory},
 		{ByDeletes, erasesEveryMessage, 0},
 	}
 	for _, limit := range limits {
@@ -138,13 +139,11 @@ func (g StreamGroup) StoreSize() units.Size {
 	}
 	bytes := float64(size)
 	streams := float64(g.Count)
-	if g.Kind() == KindKV {
-		// A block is compacted once half of it is deleted: a real bucket of 102 MiB took 169 to 211 MiB.
-		bytes *= 2
-	} else {
-		// The oldest block of each stream stays until its last message is deleted.
-		bytes += min(bytes, streams*largeBlock)
-	}
+	// The oldest block of each stream stays until its last message is deleted.
+	deleted := min(bytes, streams*largeBlock)
+	// A block is compacted once half of it is replaced: a real bucket of 102 MiB took 169 to 211 MiB.
+	replaced := bytes * min(1, g.overwriteShare()/minBucketShare)
+	bytes += max(deleted, replaced)
 	if g.Replicated() {
 		// A Raft log grows until its size or its age triggers a snapshot.
 		loggedPerInterval := g.Rate * float64(g.Size+entryOverhead) * snapshotInterval.Seconds()

@@ -54,15 +54,22 @@ func DemandOf(rec *results.Recording) *Demand {
 	}
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 
-	// The device's IOPS understate the demand if the device is not visible, or if the volume or the CPUs were
-	// overloaded and writes were coalesced. The IOPS that the stores requested then take their place.
+	// The device's IOPS understate the demand if the device is not visible, or if the volume was overloaded
+	// and writes were coalesced. The IOPS that the stores requested then take their place.
 	requested := median(metrics.DemandProcessIOPS)
-	cpus := rec.Rounds.Readings(metrics.DemandProcessIOPS).Rounds().CPUUse().Limit()
-	overloaded := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec) || cpus >= measure.CPUsContended
+	overloaded := saturates(rec, d.WriteIOPS+d.ReadIOPS) || fellBehind(rec)
 	coalesced := overloaded && requested > d.WriteIOPS
 	deviceInvisible := d.WriteIOPS == 0
 	if deviceInvisible || coalesced {
 		d.WriteIOPS = requested
+		d.Source = metrics.DemandProcessIOPS
+	}
+	// Consumers also coalesce their writes while they wait for a CPU. The journal commits of the requested IOPS do not
+	// count here, because they are an upper bound, and a busy machine must not make the volume look worse either.
+	cpus := rec.Rounds.Readings(metrics.DemandProcessIOPS).Rounds().CPUUse().Limit()
+	withoutCommits := requested - d.Fsyncs*workload.CommitWrites
+	if cpus >= measure.CPUsContended && withoutCommits > d.WriteIOPS {
+		d.WriteIOPS = withoutCommits
 		d.Source = metrics.DemandProcessIOPS
 	}
 	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted

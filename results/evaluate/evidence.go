@@ -30,7 +30,7 @@ var basicMetrics = []metrics.Metric{
 type Missing struct {
 	// Settings affect the I/O of the workload, but no run covers them.
 	Settings []string
-	// OldReads reports that consumers lag or replay, which the check of a running cluster does not run.
+	// OldReads reports that consumers lag or replay where that is not run: in a KV bucket, or on a running cluster.
 	OldReads bool
 	// Thresholds are the required failure thresholds that the run does not have, with any value.
 	Thresholds []profiles.Threshold
@@ -52,7 +52,11 @@ func (m Missing) InEveryRun() bool {
 
 // MissingFor returns what any statement about a volume lacks if it rests on w and thresholds.
 func MissingFor(w workload.Workload, thresholds []profiles.Threshold) Missing {
-	return Missing{Settings: w.NotCovered(), Thresholds: profiles.Omitted(thresholds, profiles.ForVolume(w))}
+	return Missing{
+		Settings:   w.NotCovered(),
+		OldReads:   slices.ContainsFunc(w.Streams, lagsInBucket),
+		Thresholds: profiles.Omitted(thresholds, profiles.ForVolume(w)),
+	}
 }
 
 // missingEvidence returns what a run lacks.
@@ -82,6 +86,12 @@ func missingEvidence(run *results.Run) Missing {
 
 func readsOldMessages(g workload.StreamGroup) bool {
 	return slices.ContainsFunc(g.Consumers, func(c workload.ConsumerGroup) bool { return c.Lag > 0 || c.ReplayRate > 0 })
+}
+
+// lagsInBucket reports whether g is a KV bucket with consumers that are far enough behind to read from the disk.
+func lagsInBucket(g workload.StreamGroup) bool {
+	lags := func(c workload.ConsumerGroup) bool { return time.Duration(c.Lag) >= workload.WritebackAge }
+	return g.History() > 0 && slices.ContainsFunc(g.Consumers, lags)
 }
 
 // lacksGroup reports whether the workload was measured by stream group, but not for every group with messages.

@@ -137,9 +137,21 @@ func (g *growth) throughputUses(factor float64) []Use {
 	d := g.demand(factor)
 	uses := []Use{{d.WriteThroughput, g.writes}}
 	if g.reads.Value > 0 {
-		uses = append(uses, Use{d.ReadThroughput - d.RandomReads, g.reads})
+		uses = append(uses, Use{d.ReadThroughput - d.RandomReads + g.newRandomReads(factor), g.reads})
 	}
 	return uses
+}
+
+// newRandomReads returns the bytes per second of the random reads that only begin at a higher rate, because subjects
+// then reach their limit. The run has no threshold of its own for them, so they count as uncached, sequential reads.
+func (g *growth) newRandomReads(factor float64) (throughput float64) {
+	if g.run.Workload.HasRandomReads() {
+		return 0
+	}
+	for _, reads := range g.run.Workload.Scaled(factor).RandomReads() {
+		throughput += reads.ColdThroughput()
+	}
+	return throughput
 }
 
 // randomReads returns r at a factor, on the same volume and with the same memory.

@@ -231,16 +231,50 @@ func TestDemand(t *testing.T) {
 	}
 }
 
-// Consumers that wait for a CPU save their state less often, which must not lower the demand.
+// Consumers that wait for a CPU save their state less often, which must not lower the demand. Fsyncs that share their
+// commits must not raise it.
 func TestDemandUnderCPUContention(t *testing.T) {
 	const completed, requested = 400, 900
-	for cpu, want := range map[measure.CPU]float64{{Busy: 0.9, Own: 0.8}: completed, {Busy: 1, Own: 0.1}: requested} {
+	contended := measure.CPU{Busy: 1, Own: 0.1}
+	for name, tt := range map[string]struct {
+		cpu          measure.CPU
+		fsyncs, want float64
+	}{
+		"busy with the workload": {measure.CPU{Busy: 0.9, Own: 0.8}, 0, completed},
+		"state writes":           {contended, 0, requested},
+		"fsyncs":                 {contended, 300, completed},
+	} {
 		run := runtest.Empty(t)
 		runtest.AddDemand(run, runtest.Demand{IOPS: completed, RequestedIOPS: requested, Written: 2e6})
 		runtest.AddScalar(run, metrics.WriteIOPS, 3000)
-		run.Rounds[0].System.CPU = &cpu
-		if got := evaluate.Run(run).Demand.WriteIOPS; got != want {
-			t.Errorf("%+v: %v IOPS, want %v", cpu, got, want)
+		run.Rounds[0].System.CPU = &tt.cpu
+		run.Rounds[0].Add(measure.Value(metrics.DemandFsyncs, tt.fsyncs))
+		if got := evaluate.Run(run).Demand.WriteIOPS; got != tt.want {
+			t.Errorf("%s: %v IOPS, want %v", name, got, tt.want)
+		}
+	}
+}
+
+// Subjects that are below their limit today reach it at a higher rate, and their overwrites then load blocks.
+func TestHeadroomEndsWhereOverwritesBegin(t *testing.T) {
+	const filledAt = 1.39 // 10,000 subjects of 12,000 messages, over 86.4 million messages per day
+	capped := func(w *workload.Workload) {
+		w.Streams[0].Config = workload.StreamConfig{MaxAge: units.Duration(24 * time.Hour), MaxMsgsPerSubject: 12_000}
+	}
+	run := capacityRun(t, capped, 3000, 125e6, 0)
+	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<50, 1<<50
+	if h := evaluate.Run(run).Headroom; h.Ratio < 0.95*filledAt || h.Ratio > filledAt {
+		t.Errorf("%+v, want just under %v×", h, filledAt)
+	}
+}
+
+func TestLagInBucketIsNoEvidence(t *testing.T) {
+	for kind, want := range map[string]bool{workload.KindStream: false, workload.KindKV: true} {
+		w := runtest.Workload()
+		w.Streams[0].SetKind(kind)
+		w.Streams[0].FirstConsumers().Lag = units.Duration(time.Hour)
+		if got := evaluate.MissingFor(w, nil).OldReads; got != want {
+			t.Errorf("%s: reads are missing: %v, want %v", kind, got, want)
 		}
 	}
 }

@@ -43,8 +43,9 @@ func explainMissing(m evaluate.Missing, w workload.Workload) explanation {
 			"For a result without that I/O, "+howToRemove(m.Settings, w))
 	}
 	if m.OldReads {
-		add("The check of a running cluster does not run lagging or replaying consumers",
-			"Use storebench check DIR, or delete lag and replay_rate from the profile (see storebench profiles show)")
+		add("Lagging and replaying consumers are not run in a KV bucket, or on a running cluster",
+			"Delete lag and replay_rate from the profile (see storebench profiles show). For other streams, "+
+				"storebench check DIR runs them")
 	}
 	return explanation{
 		Cause:  strings.Join(causes, " "),

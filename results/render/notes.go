@@ -129,7 +129,7 @@ func groupAssumptions(g workload.StreamGroup, server workload.Server) (notes []s
 		add("no subject reaches max_msgs_per_subject if there are %s or more; for fewer, set --keys",
 			units.Comma(workload.DefaultKeys))
 	}
-	if g.History() > 1 && g.Keys == 0 {
+	if g.Kind() == workload.KindKV && g.Config.MaxMsgsPerSubject > 1 && g.Keys == 0 {
 		add("messages are assumed to have %s subjects, which reach max_msgs_per_subject; set their number with --keys",
 			units.Comma(int64(g.EffectiveKeys())))
 	}

@@ -73,6 +73,7 @@ var demandRows = []demandRow{
 	{group: "keys: 600, config: {max_msgs_per_subject: 1}", variants: bothSyncs},
 	{group: "keys: 120, config: {max_msgs_per_subject: 5}"},
 	{group: "keys: 500, config: {max_msgs_per_subject: 1000000, max_age: 7d}"},
+	{group: "keys: 100, config: {max_msgs_per_subject: 100, max_age: 15m}, consumers: [{count: 2, lag: 10m}]"},
 	{group: "config: {max_bytes: 1MiB}"},
 	{group: "config: {max_msgs: 1000}"},
 	{group: "config: {max_age: 10s}"},
