@@ -90,9 +90,16 @@ func (r *runner) measureServerIO(ctx context.Context, t trial, disk volumeSpec, 
 	if err := c.leadStreams(ctx, js); err != nil {
 		return none, err
 	}
-	l, err := c.startLoad(ctx, []int{0}, func() error {
+	ready := func() error {
+		if err := c.deleteConsumersOnPeers(ctx, js); err != nil {
+			return err
+		}
 		return errors.Join(c.makeCold(ctx), c.setFaults([]int{0}, disk.faults...))
-	})
+	}
+	l, err := c.startLoad(ctx, []int{0}, ready)
+	for errors.Is(err, errConsumerOnPeer) { // each attempt leaves a third of the deleted consumers on server 0
+		l, err = c.startLoad(ctx, []int{0}, ready)
+	}
 	if err != nil {
 		return none, err
 	}
@@ -144,6 +151,32 @@ func (c *cluster) leadStreams(ctx context.Context, js jetstream.JetStream) error
 		}
 	}
 	return nil
+}
+
+var errConsumerOnPeer = errors.New("a consumer with one replica is not on the measured server")
+
+// deleteConsumersOnPeers deletes the durable consumers with one replica that are not on server 0, and then returns
+// errConsumerOnPeer. A workload describes one server, but a cluster places such consumers at random.
+func (c *cluster) deleteConsumersOnPeers(ctx context.Context, js jetstream.JetStream) (onPeer error) {
+	for _, s := range c.workload.layout().Streams {
+		for _, consumer := range s.Consumers {
+			if !s.Group.Replicated() || s.Group.Replicates(consumer.Config) || !consumer.Config.Durable() {
+				continue
+			}
+			found, err := js.PushConsumer(ctx, s.Name, consumer.Name)
+			if err != nil {
+				return err
+			}
+			if found.CachedInfo().Cluster.Leader == c.Node(0).Name {
+				continue
+			}
+			if err := js.DeleteConsumer(ctx, s.Name, consumer.Name); err != nil {
+				return err
+			}
+			onPeer = errConsumerOnPeer
+		}
+	}
+	return onPeer
 }
 
 // sendGets gets random sequences from the working set of a stream. The replicas share them evenly, and each gets
