@@ -16,6 +16,7 @@ import (
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/units"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
@@ -185,6 +186,19 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 				t.Errorf("recommended %+v, contradiction %+v; want %v msg/s", c.Recommended, c.Contradiction, want)
 			}
 		})
+	}
+}
+
+// Overwrites that begin at the rate of a trial need a memory limit, or all their blocks would count as cached.
+func TestTrialAssumesMemoryForNewRandomReads(t *testing.T) {
+	p := &planner{req: newRequest(t, profiles.Default)}
+	p.req.Host.Memory = 8 << 30
+	w := p.req.Profile.Workload.Clone()
+	w.Streams[0].Config = workload.StreamConfig{MaxAge: units.Duration(24 * time.Hour), MaxMsgsPerSubject: 12_000}
+	for factor, want := range map[float64]bool{1: false, 2: true} {
+		if got := p.trialRequest(w.Scaled(factor)).Profile.Workload.RandomReadThroughput(); (got > 0) != want {
+			t.Errorf("%v times the workload has random reads of %v B/s, want any: %v", factor, got, want)
+		}
 	}
 }
 

@@ -62,7 +62,8 @@ func (c *Comparison) moveReferenceFirst() error {
 }
 
 // statusAgainst returns the candidate's status in the regression gate before any metric is compared. It is
-// inconclusive if a result is missing on either side, or the verdict of the candidate is undecided. c.Unmatched must be set.
+// inconclusive if a result is missing on either side, or the verdict of the candidate is undecided. c.Unmatched must
+// be set.
 func (c *Candidate) statusAgainst(reference *Candidate) results.Status {
 	partial := slices.ContainsFunc(slices.Concat(reference.Runs, c.Runs), isPartial)
 	undecided := c.HasResult() && !c.Sustains() && !c.Fails()
