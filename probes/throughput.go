@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"storebench/internal/activity"
 	"storebench/internal/load"
 	"storebench/internal/metrics"
@@ -20,7 +22,8 @@ import (
 )
 
 // Throughput writes files of the size of a message block and syncs each, to measure the disk rather than the
-// page cache. It then reads the files back, oldest first, because a cache below the file system is least
+// page cache. It writes several at once, so that the volume is not idle during a journal commit or a copy into
+// the page cache. It then reads the files back, oldest first, because a cache below the file system is least
 // likely to hold those. Finally, it verifies what it has read.
 type Throughput struct {
 	// Overwrite reuses the blocks of a few files, instead of truncating the files and allocating new blocks.
@@ -39,6 +42,10 @@ const (
 	// Throughput keeps 32 MiB to 512 MiB of files. 512 MiB last for the reads of a default round at 2 GB/s.
 	minThroughputFiles = 8
 	maxThroughputFiles = 128
+
+	// batchTime is how long the files that are written at once should take. A slow volume thus gets one at a time,
+	// and its queue never looks like a stall.
+	batchTime = 250 * time.Millisecond
 
 	throughputReaders = 4
 	// readGrace is how long the reads may continue after their planned time.
@@ -190,32 +197,81 @@ func (r *fileRing) oldestFirst() (paths []string) {
 	return paths
 }
 
-// writeNext writes and syncs a file, and returns the latency of the sync.
-func (r *fileRing) writeNext() (_ time.Duration, err error) {
+// writeBatch writes and syncs the next count files, and returns the mean time for which each waited for the volume.
+//
+// The syncs start together once all data is written back, so that they share one journal commit. A commit for
+// each file would take a sixth of a volume that is limited by its IOPS.
+func (r *fileRing) writeBatch(count int) (_ time.Duration, err error) {
+	var files []*os.File
+	defer func() {
+		for _, file := range files {
+			// A growing page cache would make the writes wait for memory reclaim in a small container.
+			_ = volume.EvictCache(file) // the reads evict again, and report an error
+			err = errors.Join(err, file.Close())
+		}
+	}()
 	flags := os.O_CREATE | os.O_WRONLY
 	if !r.Overwrite {
 		flags |= os.O_TRUNC
 	}
-	file, err := os.OpenFile(r.path(r.written), flags, 0o600)
-	if err != nil {
-		return 0, err
+	var waited time.Duration
+	for range count {
+		file, err := os.OpenFile(r.path(r.written), flags, 0o600)
+		if err != nil {
+			return 0, err
+		}
+		files = append(files, file)
+		if err := r.fill(file); err != nil {
+			return 0, err
+		}
+		r.written++
+		begin := time.Now()
+		if err := ifSupported(volume.StartWriteback(file)); err != nil {
+			return 0, err
+		}
+		waited += time.Since(begin)
 	}
-	defer func() { err = errors.Join(err, file.Close()) }()
+	begin := time.Now()
+	for _, file := range files {
+		if err := ifSupported(volume.AwaitWriteback(file)); err != nil {
+			return 0, err
+		}
+	}
+	var syncs errgroup.Group
+	for _, file := range files {
+		syncs.Go(func() error { return volume.SyncData(file) })
+	}
+	err = syncs.Wait()
+	waited += time.Since(begin)
+	return waited / time.Duration(count), err
+}
+
+// fill writes the data of the next file.
+func (r *fileRing) fill(file *os.File) error {
 	for i := range chunksPerFile {
 		seed, err := r.chunks.writeTo(file)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		r.seeds[r.written%r.fileCount()][i] = seed
 		r.env.Canary.NoteProgress()
 	}
-	begin := time.Now()
-	err = volume.SyncData(file)
-	latency := time.Since(begin)
-	r.written++
-	// A growing page cache would make the writes wait for memory reclaim in a small container.
-	_ = volume.EvictCache(file) // the reads evict again, and report an error
-	return latency, err
+	return nil
+}
+
+// ifSupported returns err, unless it only reports that this system lacks the call.
+func ifSupported(err error) error {
+	if errors.Is(err, volume.ErrNotSupported) {
+		return nil
+	}
+	return err
+}
+
+// nextBatchSize returns the number of files that take about batchTime, given that count files took elapsed.
+func (r *fileRing) nextBatchSize(count int, elapsed time.Duration) int {
+	fitting := int(float64(count) * batchTime.Seconds() / elapsed.Seconds())
+	limit := min(minThroughputFiles, r.fileCount())
+	return max(1, min(fitting, limit))
 }
 
 // verify compares up to count of the oldest files with what was written. The files were evicted before they
@@ -233,20 +289,36 @@ func (r *fileRing) verify(ctx context.Context, count int, buffer []byte) error {
 
 // measureWrites writes files for one round, and returns the throughput and the latency of the syncs.
 func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
-	var syncLatency time.Duration
+	var files int                 // of the last batch
+	var syncLatency time.Duration // of each of them
 	syncs := measure.NewRecorder(1, r.env.Duration)
 	progress := writeProgress{midpoint: r.env.Duration / 2}
+	counter := r.env.Meter.Counter(activity.BytesWritten, sequentialSyncBytes)
+	stopCounter := counter.Start()
+	defer stopCounter()
 	config := r.env.closedLoop(1)
-	config.Counter = r.env.Meter.Counter(activity.BytesWritten, chunksPerFile*sequentialChunk)
+	config.Counter = activity.Counter{} // it would count batches
 	config.Observe = func(_ int, begin, end time.Duration) {
-		syncs.Shard(0).Record(end, syncLatency)
-		progress.addFile(begin, end)
+		for range files {
+			syncs.Shard(0).Record(end, syncLatency)
+		}
+		progress.addBatch(begin, end, files)
 	}
+	nextFiles := 1
 	sampler := r.env.StartSampler()
 	start := time.Now().Add(r.env.Warmup)
 	out, runErr := load.Run(ctx, config, func(int, int64) (err error) {
-		syncLatency, err = r.writeNext()
-		return err
+		files = nextFiles
+		begin := time.Now()
+		syncLatency, err = r.writeBatch(files)
+		if err != nil {
+			return err
+		}
+		nextFiles = r.nextBatchSize(files, time.Since(begin))
+		for range files {
+			counter.Add(0, syncLatency)
+		}
+		return nil
 	})
 	round := measure.NewRound(start, out.Elapsed, sampler.Stop(),
 		measure.Latency(metrics.SequentialFsync, withLost(syncs.Distribution(), out)),
@@ -258,16 +330,16 @@ func (r *fileRing) measureWrites(ctx context.Context) (measure.Round, error) {
 type writeProgress struct {
 	midpoint  time.Duration // half of the round's duration
 	synced    int64         // bytes so far
-	midTime   time.Duration // end of the last sync before midpoint, or else the start of the first file
+	midTime   time.Duration // end of the last batch before midpoint, or else the start of the first
 	midSynced int64         // bytes synced at midTime
 }
 
-// addFile records a file that was written and synced. The first file may have begun during the warm-up.
-func (w *writeProgress) addFile(begin, end time.Duration) {
-	if firstFile := w.synced == 0; firstFile {
+// addBatch records files that were written and synced together. The first batch may have begun during the warm-up.
+func (w *writeProgress) addBatch(begin, end time.Duration, files int) {
+	if firstBatch := w.synced == 0; firstBatch {
 		w.midTime = begin
 	}
-	w.synced += sequentialSyncBytes
+	w.synced += int64(files) * sequentialSyncBytes
 	if end <= w.midpoint {
 		w.midTime = end
 		w.midSynced = w.synced

@@ -27,7 +27,7 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 		var end time.Duration
 		for _, latency := range tt.latencies {
 			end += latency
-			w.addFile(end-latency, end)
+			w.addBatch(end-latency, end, 1)
 		}
 		if got := w.sustainedRate(end); got < .99*tt.want || got > 1.01*tt.want {
 			t.Errorf("%s: sustainedRate() = %.0f bytes/s, want %.0f", name, got, tt.want)
@@ -37,7 +37,7 @@ func TestThroughputIgnoresInitialCache(t *testing.T) {
 
 func TestThroughputCountsWarmupOfFirstFile(t *testing.T) {
 	w := writeProgress{midpoint: 250 * time.Millisecond}
-	w.addFile(-250*time.Millisecond, 750*time.Millisecond)
+	w.addBatch(-250*time.Millisecond, 750*time.Millisecond, 1)
 	if got := w.sustainedRate(750 * time.Millisecond); got != sequentialSyncBytes {
 		t.Errorf("%.0f bytes/s, want one file per second", got)
 	}
@@ -65,7 +65,7 @@ func writeRing(t *testing.T, p *Throughput, files int) *fileRing {
 	ring := &fileRing{Throughput: p, env: &Env{Dir: t.TempDir(), Duration: time.Second}, chunks: newChunkSource()}
 	defer ring.chunks.close()
 	for range files {
-		if _, err := ring.writeNext(); err != nil {
+		if _, err := ring.writeBatch(1); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -64,7 +64,7 @@ func TestThroughputFindsWrongData(t *testing.T) {
 
 		ring.chunks = newChunkSource()
 		defer ring.chunks.close()
-		_, err = ring.writeNext() // replaces file 0
+		_, err = ring.writeBatch(1) // replaces file 0
 		requireNoError(t, err)
 		requireNoError(t, verify())
 		requireNoError(t, os.WriteFile(ring.path(0), original, 0o600)) // stale

@@ -254,7 +254,8 @@ var definitions = []Definition{
 	{FsyncCall, "fsync system call", units.Seconds, 0, "median of a few calls without their writes, to detect a no-op fsync"},
 	{DirSync, "directory fsync", units.Seconds, Histogram | Isolated, "a rename and the fsync of its directory"},
 	{DirectWrite, "direct write", units.Seconds, Histogram | Isolated, "one write of write_iops, including queueing"},
-	{SequentialFsync, "fsync of 4 MiB", units.Seconds, Histogram | Isolated, "one fdatasync of write_throughput"},
+	{SequentialFsync, "fsync of 4 MiB", units.Seconds, Histogram | Isolated,
+		"writeback and fdatasync of write_throughput, per file"},
 
 	{RoundTrip, "round trip", units.Seconds, Histogram | PerServer, "a publish that the leader rejects at once"},
 	{ReplicatedWrite, "replicated write", units.Seconds, Histogram | PerServer, "a publish to an otherwise idle stream"},
