@@ -180,10 +180,23 @@ func (s shape) demand() workload.Demand {
 	return w.Demand()
 }
 
-func (d *drawing) limitThroughput(s shape) cell {
+// throughput returns the bytes per second that the formula expects s to write and read.
+func (s shape) throughput() float64 {
 	demand := s.demand()
+	return demand.WriteThroughput + demand.ReadThroughput
+}
+
+// setThroughput sets the lowest rate at which s reaches a throughput, in bytes per second.
+func (s *shape) setThroughput(throughput float64) {
+	s.rate = 1
+	for s.throughput() < throughput {
+		s.rate++
+	}
+}
+
+func (d *drawing) limitThroughput(s shape) cell {
 	share := d.multiple() * d.bound(metrics.ThroughputShare)
-	return d.cell(s, fmt.Sprintf("bandwidth %.0fMB/s", (demand.WriteThroughput+demand.ReadThroughput)/share/1e6))
+	return d.cell(s, fmt.Sprintf("bandwidth %.0fMB/s", s.throughput()/share/1e6))
 }
 
 // limitIOPS uses ext4, because only there does each write of a consumer's state reach the disk.

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,18 +95,25 @@ func (s shape) yaml() (string, error) {
 
 // cellVolume returns the volume of a cell.
 func cellVolume(fs string, shortQueue bool, faults ...string) volumeSpec {
-	return volumeSpec{fs: fs, shortQueue: shortQueue, faults: faults, size: 4 << 30}
+	return volumeSpec{fs: fs, shortQueue: shortQueue, faults: faults}
 }
 
 func (c cell) String() string {
-	parts := append([]string{c.volume.fs}, c.volume.faults...)
-	if c.volume.shortQueue {
-		parts = append(parts, "short queue")
-	}
 	if c.inPhase {
-		parts = append(parts, "writeback in phase")
+		return fmt.Sprintf("%s, writeback in phase: %s", c.volume, c.shape)
 	}
-	return strings.Join(parts, ", ") + ": " + c.shape.String()
+	return fmt.Sprintf("%s: %s", c.volume, c.shape)
+}
+
+// sizedVolume returns the cell's volume, with free space for its streams and Raft logs.
+func (c cell) sizedVolume() volumeSpec {
+	const (
+		minSize       = 4 << 30
+		storedSeconds = 120
+	)
+	spec := c.volume
+	spec.size = max(minSize, storedSeconds*int64(c.shape.rate)*int64(c.shape.size))
+	return spec
 }
 
 // cellTrial is one trial of a cell. It keeps each result in saveDir unless that is empty, and reuses those that
@@ -132,7 +140,7 @@ func (c cellTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 	if err != nil {
 		return evaluate.Verdict{}, err
 	}
-	run, err := c.runner.checkWorkload(ctx, c.trial, c.volume, text)
+	run, err := c.runner.checkWorkload(ctx, c.trial, c.sizedVolume(), text)
 	if err != nil {
 		return evaluate.Verdict{}, err
 	}
@@ -142,7 +150,7 @@ func (c cellTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 // observe runs the cell on a real cluster whose volumes have the given faults. label names the saved result.
 func (c cellTrial) observe(ctx context.Context, label string, faults []string) (clusterResult, error) {
 	load := clusterLoad{Workload: c.shape.workload(), steady: true, inPhase: c.inPhase}
-	spec := clusterSpec{workload: load, disk: c.volume}
+	spec := clusterSpec{workload: load, disk: c.sizedVolume()}
 	result, err := reuse(c.saveDir, c.name+"-"+label, func() (clusterResult, error) {
 		return c.runner.observeCluster(ctx, c.trial, spec, faults, cmp.Or(c.duration, loadTime))
 	})
@@ -183,9 +191,10 @@ func reuse[T any](dir, name string, measure func() (T, error)) (value T, _ error
 
 // describeCheck returns a verdict with its reasons, and the values that usually decide a cell.
 func describeCheck(v evaluate.Verdict) string {
+	pauses := []metrics.Metric{metrics.BlockWrite, metrics.WriteFullStateSync, metrics.Election}
 	text := describeVerdict(v.Status, v.Findings)
 	for _, f := range v.Deciding() {
-		decides := f.Metric().Is(metrics.Share) || f.Metric() == metrics.BlockWrite || f.Metric() == metrics.Election
+		decides := f.AboutShortage() || slices.Contains(pauses, f.Metric())
 		if decides && f.Value != nil {
 			text += fmt.Sprintf("; %s %s", f.ID(), units.FormatValue(*f.Value, f.Threshold.BaseUnit()))
 		}

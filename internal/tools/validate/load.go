@@ -115,6 +115,21 @@ type loadStats struct {
 	Due, Delivered int
 	// MaxAck is the max latency of a publish, from when it was due. MaxAckAt is that time, since the start.
 	MaxAck, MaxAckAt time.Duration
+	// MaxAcks has the max latency of the publishes that were due in each second since the start.
+	MaxAcks []time.Duration
+}
+
+// recordAck adds the latency of a publish that was due at a time since the start.
+func (s *loadStats) recordAck(due, latency time.Duration) {
+	if latency > s.MaxAck {
+		s.MaxAck = latency
+		s.MaxAckAt = due
+	}
+	second := int(due / time.Second)
+	for len(s.MaxAcks) <= second {
+		s.MaxAcks = append(s.MaxAcks, 0)
+	}
+	s.MaxAcks[second] = max(s.MaxAcks[second], latency)
 }
 
 // timedOut reports whether a publish failed, or was acknowledged later than a client waits.
@@ -233,10 +248,7 @@ func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publish
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if latency > l.stats.MaxAck {
-			l.stats.MaxAck = latency
-			l.stats.MaxAckAt = offset
-		}
+		l.stats.recordAck(offset, latency)
 		if err != nil {
 			l.stats.Failed++
 			return nil // a worker would stop after repeated errors
@@ -286,7 +298,9 @@ func churn(ctx context.Context, js jetstream.JetStream, stream string, id int) {
 func (l *runningLoad) snapshot() loadStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.stats
+	stats := l.stats
+	stats.MaxAcks = slices.Clone(stats.MaxAcks)
+	return stats
 }
 
 // resetStats discards the statistics so far.

@@ -29,6 +29,8 @@ var orderCases = []orderCase{
 	{"one stream", "--rate 1k --streams 1 --consumers 1 --stream-config max_age=20m", volumetype.Throughput},
 	{"1,000 quiet streams", "--rate 10 --size 128 --streams 1000 --consumers 0 --replicas 1 --stored 47MB", volumetype.IOPS},
 	{"large messages", "--rate 200 --size 16KiB --streams 3 --consumers 3", volumetype.Throughput},
+	{"five streams with limits", "--rate 1200 --size 6KiB --streams 5 --consumers 20 --fanout 4 " +
+		"--stream-config max_bytes=400MiB", volumetype.Throughput},
 	{"work queue", "--kind workqueue --rate 100 --streams 1 --consumers 1 --stream-config max_age=1h", volumetype.IOPS},
 	{"sync always", "--sync always --rate 150 --streams 2 --consumers 2 --replicas 1", volumetype.IOPS},
 	{"cached KV bucket", "--kind kv --keys 300000 --size 3100 --rate 100 --streams 1 --consumers 0 --replicas 1 " +

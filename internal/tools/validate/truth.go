@@ -9,11 +9,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/testcluster"
+	"storebench/internal/sys/linux"
 	"storebench/internal/sys/sampling"
 	"storebench/results"
 )
@@ -29,6 +32,8 @@ const (
 	// minDelivered is the share of the due deliveries below which consumers do not keep up. It allows for a pause
 	// of 5 s at the end of the load.
 	minDelivered = 0.95
+	// burstTime is how long the writeback that a memory reclaim has started may keep a volume busy.
+	burstTime = 8 * time.Second
 )
 
 // outcome is the best promise that a real cluster kept. A higher one is worse.
@@ -55,6 +60,11 @@ type clusterResult struct {
 	LeaderChanged bool
 	// CPUBusy is the utilization of all CPUs during Load, including steal time.
 	CPUBusy float64
+	// Reclaims are the times since the start of the load at which the kernel had just reclaimed page cache. That can
+	// start the writeback of all dirty data, on all volumes at once.
+	Reclaims []time.Duration
+	// Warnings are the warnings and errors that the servers logged during Load.
+	Warnings []string
 	// Replicated is false if the streams have one replica, and so no failover.
 	Replicated bool
 	// StreamFailover and ConsumerFailover are 0 if they exceeded what WARN promises for consumers.
@@ -93,8 +103,30 @@ func (r clusterResult) outcome() outcome {
 	return keptPass
 }
 
+// maxAckOutsideBursts returns the max latency of the publishes that met no writeback of a memory reclaim.
+func (r clusterResult) maxAckOutsideBursts() (longest time.Duration) {
+	for i, latency := range r.Load.MaxAcks {
+		due := time.Duration(i) * time.Second
+		acked := due + time.Second + latency
+		inBurst := slices.ContainsFunc(r.Reclaims, func(seen time.Duration) bool {
+			earliest := seen - time.Second
+			return acked > earliest && due < seen+burstTime
+		})
+		if !inBurst {
+			longest = max(longest, latency)
+		}
+	}
+	return longest
+}
+
 func (r clusterResult) String() string {
 	text := fmt.Sprintf("CPUs %.0f%%, max ack %.2f s at %.0f s", 100*r.CPUBusy, r.Load.MaxAck.Seconds(), r.Load.MaxAckAt.Seconds())
+	if len(r.Reclaims) > 0 {
+		text += fmt.Sprintf(", %.2f s away from %d reclaims", r.maxAckOutsideBursts().Seconds(), len(r.Reclaims))
+	}
+	if len(r.Warnings) > 0 {
+		text += fmt.Sprintf(", %d warnings logged", len(r.Warnings))
+	}
 	switch {
 	case r.LeaderChanged:
 		text += ", a leader changed"
@@ -158,7 +190,11 @@ func (r *runner) observeCluster(
 	}
 	l.resetStats()
 
-	err = result.watchLoad(ctx, l, duration)
+	loadStart := time.Now()
+	if err := result.watchLoad(ctx, l, duration); err != nil {
+		return result, err
+	}
+	result.Warnings, err = c.warningsSince(loadStart)
 	if err != nil || result.lost() {
 		return result, err
 	}
@@ -192,15 +228,44 @@ func mostFrequent(servers []int) int {
 	return slices.Index(counts, slices.Max(counts))
 }
 
-// watchLoad sets Load and CPUBusy. It goes on past slow acks, and ends early only once a publish is lost.
+// warningsSince returns the warnings and errors that the servers have logged since a time.
+func (c *cluster) warningsSince(start time.Time) (warnings []string, _ error) {
+	const layout = "2006/01/02 15:04:05.000000" // it sorts as text
+	since := start.UTC().Format(layout)
+	for i, path := range c.logs {
+		log, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		for line := range strings.Lines(string(log)) {
+			_, entry, _ := strings.Cut(line, " ") // after the process ID
+			isWarning := strings.Contains(entry, " [WRN] ") || strings.Contains(entry, " [ERR] ")
+			if isWarning && entry >= since {
+				entry = strings.ReplaceAll(entry, c.store(i), "/data")
+				warnings = append(warnings, serverName(i)+" "+strings.TrimSpace(entry))
+			}
+		}
+	}
+	return warnings, nil
+}
+
+// scannedPages returns the pages of files that the kernel has examined for reclaim since it booted.
+func scannedPages() int64 { return linux.ReadFields("/proc/vmstat")["pgscan_file"] }
+
+// watchLoad sets Load, CPUBusy and Reclaims. It goes on past slow acks, and ends early only once a publish is lost.
 func (r *clusterResult) watchLoad(ctx context.Context, l *runningLoad, duration time.Duration) error {
 	sampler := sampling.StartSampler("")
 	end := time.Now().Add(duration)
+	scanned := scannedPages()
 	for !r.Load.timedOut() && time.Now().Before(end) {
 		if err := sleep(ctx, time.Second); err != nil {
 			return err
 		}
 		r.Load = l.snapshot()
+		if pages := scannedPages(); pages > scanned {
+			scanned = pages
+			r.Reclaims = append(r.Reclaims, time.Since(l.start))
+		}
 	}
 	cpu := sampler.Stop().CPU
 	if cpu == nil {

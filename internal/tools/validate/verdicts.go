@@ -120,16 +120,16 @@ var verdictCases = []verdictCase{
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Throttle},
 
 	{name: "60 MB/s", volume: faulty("bandwidth 60MB/s"), args: standard, want: qualifies},
-	{name: "4 MB/s", volume: faulty("bandwidth 4MB/s"), args: standard, want: fail, metric: "throughput_share", cause: cause.Device},
-	{name: "5 MB/s behind a 500 MB cache", volume: faulty("bandwidth 5MB/s after 500MB"), args: standard, want: fail, metric: "throughput_share", cause: cause.Device},
+	{name: "4 MB/s", volume: faulty("bandwidth 4MB/s"), args: standard, want: fail, metric: "writeback_wait", cause: cause.Device},
+	{name: "5 MB/s behind a 500 MB cache", volume: faulty("bandwidth 5MB/s after 500MB"), args: standard, want: fail, metric: "writeback_wait", cause: cause.Device},
 	{name: "cgroup limit of 1 MiB/s", volume: volumeSpec{throttle: faultfs.Throttle{WriteBytesPerS: 1 << 20}},
-		args: standard, want: fail, metric: "throughput_share", cause: cause.Throttle},
+		args: standard, want: fail, metric: "writeback_wait", cause: cause.Throttle},
 
 	// Real clusters with full streams sustained the first three of these loads, and not the fourth.
 	{name: "125 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 125MB/s"), args: largeMessages("750"), want: qualifies},
 	{name: "30 MB/s, 200 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("200"), want: qualifies},
 	{name: "30 MB/s, 375 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("375"), want: qualifies},
-	{name: "30 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("750"), want: fail, metric: "throughput_share", cause: cause.Device},
+	{name: "30 MB/s, 750 msg/s of 16 KiB", volume: shortQueue("bandwidth 30MB/s"), args: largeMessages("750"), want: fail, metric: "writeback_wait", cause: cause.Device},
 	{name: "20 MB/s, a small stream at 30,000 msg/s, quick", volume: faulty("bandwidth 20MB/s"), args: smallStream, want: qualifies},
 
 	// Even with 300 ms per read, a real cluster kept the promise of PASS. Its restart took 103 s.

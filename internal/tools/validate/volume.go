@@ -6,10 +6,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"storebench/internal/faultfs"
@@ -31,8 +33,10 @@ type volumeSpec struct {
 	mountOptions []string
 	// shortQueue lets the disk queue 32 requests of 256 KiB, like a cloud volume, instead of 128 of 1,280 KiB.
 	shortQueue bool
-	size       int64    // 0 is volumeSize
-	faults     []string // in the syntax of storebench simulate --fault
+	// noWBT turns off the kernel's writeback throttling, which otherwise keeps the queue short while reads wait.
+	noWBT  bool
+	size   int64    // 0 is volumeSize
+	faults []string // in the syntax of storebench simulate --fault
 	// delay is the time between arming the faults and starting the run, which shifts a
 	// periodic fault into the run.
 	delay    time.Duration
@@ -43,6 +47,23 @@ type volumeSpec struct {
 
 // faulty returns an ext4 volume with the given faults.
 func faulty(faults ...string) volumeSpec { return volumeSpec{faults: faults} }
+
+// gp3With returns the faults that imitate an AWS gp3 volume with a throughput in MB/s.
+func gp3With(throughput int) []string {
+	return []string{"iops 3000 per 256KiB", "flush 1ms", fmt.Sprintf("bandwidth %dMB/s", throughput)}
+}
+
+// String returns the file system, the faults and the queue.
+func (s volumeSpec) String() string {
+	parts := append([]string{s.fs}, s.faults...)
+	if s.shortQueue {
+		parts = append(parts, "short queue")
+	}
+	if s.noWBT {
+		parts = append(parts, "no writeback throttling")
+	}
+	return strings.Join(parts, ", ")
+}
 
 // volume is a mounted volumeSpec.
 type volume struct {
@@ -120,14 +141,19 @@ func (saved savedFiles) Close() (err error) {
 	return err
 }
 
-// setQueue shortens the queue of a disk if s says so. Close the result before the disk: a loop device keeps its
+// setQueue applies the queue settings of s to a disk. Close the result before the disk: a loop device keeps its
 // settings for its next user.
 func (s volumeSpec) setQueue(disk *faultfs.Block) (saved savedFiles, err error) {
-	if !s.shortQueue {
-		return nil, nil
+	settings := map[string]string{}
+	if s.shortQueue {
+		settings["nr_requests"] = "32"
+		settings["max_sectors_kb"] = "256"
+	}
+	if s.noWBT {
+		settings["wbt_lat_usec"] = "0"
 	}
 	saved = savedFiles{}
-	for name, value := range map[string]string{"nr_requests": "32", "max_sectors_kb": "256"} {
+	for name, value := range settings {
 		path := filepath.Join("/sys/block", filepath.Base(disk.Device()), "queue", name)
 		old, err := os.ReadFile(path)
 		if err == nil {
