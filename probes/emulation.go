@@ -26,7 +26,7 @@ type Emulation struct {
 	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
 	// puts load; 0 means the maximum. Fit sets it.
 	SampleBytes int64
-	// BesideLiveData limits the rate at which the streams are filled.
+	// BesideLiveData limits the rate at which the streams are filled, and leaves out the burst of writeback.
 	BesideLiveData bool
 }
 
@@ -37,6 +37,7 @@ const maxAssets = 4000
 func (p Emulation) config() emulator.Config {
 	return emulator.Config{
 		Workload: p.Workload, Fraction: p.runningFraction(), Duration: p.Duration, SampleBytes: p.sampleBytes(),
+		BesideLiveData: p.BesideLiveData,
 	}
 }
 

@@ -2,6 +2,7 @@ package probes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -132,29 +133,38 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
 }
 
-// syncHeadStart lets a sync take its locks before WriteFullState asks for them.
-const syncHeadStart = time.Millisecond
-
 // measureFullStateDuringSync times WriteFullState during the periodic sync of a store. On a server the two
-// timers rarely coincide, but when they do, the stream is blocked for this latency.
+// timers rarely coincide, but when they do, the stream is blocked for up to this latency.
 func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Store) (measure.Round, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
 	defer cancel()
-	sampler := env.StartSampler()
-	start := time.Now()
-	synced := make(chan error, 1)
-	go func() { synced <- store.SyncBlocks() }()
-	time.Sleep(syncHeadStart)
-
-	writeStart := time.Now()
-	err := blocking.Await(ctx, func() error {
+	writeFullState := func() error {
 		store.MarkDirty()
 		return store.WriteFullState()
-	})
-	finished := err == nil
-	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(time.Since(writeStart), finished))
-	if finished {
-		err = blocking.Await(ctx, func() error { return <-synced })
 	}
-	return measure.NewRound(start, time.Since(start), sampler.Stop(), latency), err
+	sampler := env.StartSampler()
+	start := time.Now()
+	err := blocking.Await(ctx, func() error { return repeatDuring(store.SyncBlocks, writeFullState) })
+	elapsed := time.Since(start)
+	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(elapsed, err == nil))
+	return measure.NewRound(start, elapsed, sampler.Stop(), latency), err
+}
+
+// repeatDuring runs sync, and calls follow again and again until that has ended. It returns their errors.
+//
+// WriteFullState follows a sync from block to block, and overtakes it only by chance. One call therefore takes
+// anything from no time to all of the sync. The repeated calls always take the worst case.
+func repeatDuring(sync, follow func() error) error {
+	synced := make(chan error, 1)
+	go func() { synced <- sync() }()
+	for {
+		if err := follow(); err != nil {
+			return errors.Join(err, <-synced)
+		}
+		select {
+		case err := <-synced:
+			return err
+		default:
+		}
+	}
 }

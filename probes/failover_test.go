@@ -3,6 +3,7 @@ package probes
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"storebench/internal/metrics"
@@ -41,4 +42,25 @@ func TestElectionIsScaledToAllGroups(t *testing.T) {
 	if got := round.Measurements[0].Latency.Max(); got != 24 || len(round.Warnings) != 1 {
 		t.Errorf("max of %v s with the warnings %q, want 24 s and one warning", got, round.Warnings)
 	}
+}
+
+// A call that overtakes the sync returns at once, which must not end the measurement.
+func TestRepeatDuringLastsForTheSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sleep := func(d time.Duration) func() error {
+			return func() error {
+				time.Sleep(d)
+				return nil
+			}
+		}
+		calls := 0
+		start := time.Now()
+		err := repeatDuring(sleep(4500*time.Millisecond), func() error {
+			calls++
+			return sleep(time.Second)()
+		})
+		if elapsed := time.Since(start); err != nil || calls != 5 || elapsed != 5*time.Second {
+			t.Errorf("%d calls in %v (%v), want 5 in 5s", calls, elapsed, err)
+		}
+	})
 }

@@ -66,7 +66,7 @@ func (p *Throughput) Info() Info {
 	return Info{
 		Metrics: []metrics.Metric{
 			metrics.WriteThroughput, metrics.ReadThroughput, metrics.ThroughputShare, metrics.SequentialFsync,
-			metrics.TotalThroughputShare, metrics.WarmupWait,
+			metrics.WritebackWait, metrics.WarmupWait,
 		},
 		Footprint:    Footprint{Bytes: files * sequentialSyncBytes, Files: files},
 		Overhead:     grace + readGrace + grace, // for the writes, the reads and their verification

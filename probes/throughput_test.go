@@ -43,6 +43,27 @@ func TestThroughputCountsWarmupOfFirstFile(t *testing.T) {
 	}
 }
 
+// A fast volume gets enough files at once to stay busy, and a slow one no queue that looks like a stall.
+func TestBatchSize(t *testing.T) {
+	for name, tt := range map[string]struct {
+		probe   Throughput
+		count   int
+		elapsed time.Duration
+		want    int
+	}{
+		"10 MB/s":                {Throughput{}, 1, 400 * time.Millisecond, 1},
+		"100 MB/s":               {Throughput{}, 1, 40 * time.Millisecond, 6},
+		"1 GB/s":                 {Throughput{ExtraFiles: 100}, 1, 4 * time.Millisecond, minThroughputFiles},
+		"1 GB/s with four files": {Throughput{Overwrite: true}, 1, 4 * time.Millisecond, 4},
+		"a cache has filled":     {Throughput{}, 8, 3 * time.Second, 1},
+	} {
+		ring := fileRing{Throughput: &tt.probe}
+		if got := ring.nextBatchSize(tt.count, tt.elapsed); got != tt.want {
+			t.Errorf("%s: %d files, want %d", name, got, tt.want)
+		}
+	}
+}
+
 func TestSequentialWritesReuseBlocksOnThinVolume(t *testing.T) {
 	t.Parallel()
 	p := &Throughput{}

@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 9
+version: 10
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -28,17 +28,16 @@ thresholds:
     source: >-
       Above 100%, consumers save their state less often, so the steady load goes on. Real clusters missed their
       failover or the 2 s for an ack in 3 of 8 runs near 150%, and in 5 of 5 from 200%.
-  - fail: throughput_share < 30%
-    why: Streams wait for cold blocks behind writeback, so acks take seconds and publishers time out.
+  - fail: throughput_share < 80%
+    why: The volume has too little spare throughput, so requests queue and time out, and a replica cannot catch up.
     source: >-
-      On ext4, real acks took 4.3 s near 33% (one run), and publishes timed out in 4 of 6 runs from 39%. XFS with a
-      short queue did better: 1.5 s at 41%.
-  - fail: total_throughput_share < 80%
-    when: random-reads
-    why: Each get or KV put of an uncached value loads a whole block, so requests queue and time out.
+      With random reads, real requests timed out in every run from 89%, and took up to 4.9 s at 81%. Without them,
+      R1 streams on 125 MB/s still acked within 1 s at 90%, but a replica took over a minute to rejoin at 65%.
+  - fail: writeback_wait < 4s
+    why: Streams wait behind bursts of writeback, so acks take seconds and publishers time out.
     source: >-
-      Real requests timed out in every run from 89%. At 81%, acks took up to 3.6 and 4.9 s (two loads, one run
-      each).
+      Real publishes timed out only where this model gave over 5 s, on volumes of at most 20 MB/s. Real acks took up
+      to 1.25 times as long as it gave.
   - fail: io_stall.max < 2s
     why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
     source: >-
@@ -96,16 +95,16 @@ thresholds:
     when: sync=default
     why: The volume is at its IOPS limit, so acks and failovers are slower than they need be.
     source: Real clusters sustained their load and failed over at 90% and at 100%, one run each.
-  - warn: throughput_share < 15%
-    why: Reads of cold blocks wait behind writeback, so publishers pause for a second or more.
+  - warn: throughput_share < 60%
+    why: The volume is busy, so a burst of reads or the catch-up of a replica makes requests wait for seconds.
     source: >-
-      Near 24%, real acks took 1.1 to 3.9 s (three loads, four runs). Their median, scaled with the share, is below
-      2 s at 15%.
-  - warn: total_throughput_share < 65%
-    when: random-reads
-    why: Gets and KV puts keep the volume busy, so a burst or a larger store makes requests wait for seconds.
+      Up to 67%, real servers answered gets within 0.4 s (four loads, one run each). On 125 MB/s, publishes timed out
+      while a replica caught up at 65%, but not at 50%.
+  - warn: writeback_wait < 2s
+    why: When Linux writes many files back at once, publishers pause for seconds.
     source: >-
-      Up to 67%, real servers with few writes answered within 0.4 s (four loads, one run each).
+      A PASS promises acks within 2 s. On 125 MB/s, where this model gives at most 1.7 s, real acks took up to 1.5 s
+      at shares from 20% to 90%.
   - warn: get.max < 1s
     when: gets
     why: A slow get blocks the publishers of its stream, and clients risk timeouts.

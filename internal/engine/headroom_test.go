@@ -83,6 +83,7 @@ func TestHeadroomBesideFixedCosts(t *testing.T) {
 	for metric, warning := range map[metrics.Metric]float64{metrics.Election: 2, metrics.CrashRecovery: 900} {
 		verdictWith := func(seconds float64) evaluate.Verdict {
 			v := gp3Volume()
+			v.iops *= 10 // otherwise the transfers of a higher rate would slow the election
 			v.change = func(_ runner.Step, values map[metrics.Metric]float64) { values[metric] = seconds }
 			req := newRequest(t, profiles.Default)
 			req.Profile.Workload.Streams[0].Stored = 60 << 30

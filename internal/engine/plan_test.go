@@ -46,7 +46,9 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 			g.Rate = float64(g.ConsumerCount()) / 5 // the state writes stay below their cap
 			v.iops = growth * w.Demand().WriteIOPS
 		case metrics.ThroughputShare:
-			v.throughput = growth * 10 * w.Demand().WriteThroughput
+			g.Size = 64 << 10 // a smaller volume would warn of the writeback first
+			g.Count *= 10
+			v.throughput = max(125e6, growth*2*w.Demand().WriteThroughput)
 		default:
 			g.Config.MaxAge = units.Duration(units.FromSeconds(75 << 30 / growth / g.ByteRate()))
 		}
@@ -166,7 +168,7 @@ func TestPlanWithContradictingTrials(t *testing.T) {
 
 // A check that was disturbed does not keep the trials below its load.
 func TestPlanAfterDisturbedCheck(t *testing.T) {
-	for lacksFailover, want := range map[bool]float64{true: 6300, false: 0} { // inconclusive, and failed
+	for lacksFailover, want := range map[bool]float64{true: 31500, false: 0} { // inconclusive, and failed
 		v := gp3Volume()
 		v.simulate(t, func(t *testing.T) {
 			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.Step) (*results.Recording, error) {
@@ -218,7 +220,7 @@ func TestPlanBeyondTheMachine(t *testing.T) {
 	v, req := largeVolume(), newRequest(t, profiles.Default)
 	v.cpus = 2
 	far := req.Profile.Workload.Scaled(150).Demand()
-	v.throughput = (far.WriteThroughput + far.ReadThroughput) / 0.3 // at which its share fails
+	v.throughput = (far.WriteThroughput + far.ReadThroughput) / 0.8 // at which its share fails
 	plan := v.plan(t, req, false)
 	_, c := capacity.OfPlan(plan)
 	if !c.LimitAtLeast || c.MachineLimit != "CPUs" || c.Recommended == nil {

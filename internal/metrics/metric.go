@@ -52,15 +52,15 @@ const (
 	DemandFsyncs          Metric = "demand_fsyncs"
 	IOPSShare             Metric = "iops_share"
 	ThroughputShare       Metric = "throughput_share"
+	WritebackWait         Metric = "writeback_wait"
 )
 
 // Gets and KV puts, each of which loads a whole block.
 const (
-	DemandRandomReads    Metric = "demand_random_reads"
-	TotalThroughputShare Metric = "total_throughput_share"
-	WarmupWait           Metric = "warmup_wait"
-	BlockLoad            Metric = "block_load_throughput"
-	BlockLoadCached      Metric = "block_load_throughput_cached"
+	DemandRandomReads Metric = "demand_random_reads"
+	WarmupWait        Metric = "warmup_wait"
+	BlockLoad         Metric = "block_load_throughput"
+	BlockLoadCached   Metric = "block_load_throughput_cached"
 )
 
 // A server that starts with full streams. These are extrapolated from samples.
@@ -163,7 +163,7 @@ var definitions = []Definition{
 	{WriteFullState, "WriteFullState", units.Seconds, Histogram | Operation,
 		"writing a stream's state file with no other load"},
 	{WriteFullStateSync, "WriteFullState during sync", units.Seconds, Histogram | Operation,
-		"a worst case: the same during the periodic sync of the busiest stream, under the workload"},
+		"a worst case: the same if it follows the whole periodic sync of the busiest stream, under the workload"},
 	{PublishAck, "publish ack", units.Seconds, Histogram | Operation,
 		"ack of a publish or an atomic batch, from its scheduled start"},
 	{Delivery, "delivery", units.Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
@@ -175,9 +175,10 @@ var definitions = []Definition{
 		"share of the time in which the busiest stream stores or removes messages that need one fsync after another"},
 	{IOPSShare, "share of IOPS", units.Ratio, Share | Derived, "the workload's write and read IOPS over write_iops"},
 	{ThroughputShare, "share of throughput", units.Ratio, Share | Derived,
-		"the workload's writes over write_throughput, plus its sequential reads over read_throughput"},
-	{TotalThroughputShare, "share of throughput with random reads", units.Ratio, Share | Derived,
-		"the same plus the random reads over read_throughput, or those of one stream over block_load_throughput if more"},
+		"the workload's writes over write_throughput, plus its reads over read_throughput; " +
+			"for random reads, those of one stream over block_load_throughput if that is more"},
+	{WritebackWait, "worst wait behind writeback", units.Seconds, Derived | Elapsed,
+		"a model: the bytes that the kernel can write back at once, and one cold block, over write_throughput"},
 	{WriteIOPS, "write IOPS", units.PerSecond, 0, "4 KiB direct writes at queue depth 32"},
 	{WriteThroughput, "write throughput", units.BytesPerSecond, 0,
 		"synced sequential writes in the second half of a round, since a cache may absorb the first"},

@@ -13,7 +13,7 @@ func (w Work) Seconds(iops, throughput float64) float64 {
 	return w.Operations/iops + w.Bytes/throughput
 }
 
-// Job is work with a time limit. A volume may meet it with more IOPS or with more throughput.
+// Job is work with a time limit.
 type Job struct {
 	Work
 	MaxSeconds float64
@@ -30,18 +30,4 @@ func (j Job) Rates() (iops, throughput float64) {
 	transfers := math.Sqrt(j.Bytes / throughputPerIOPS)
 	pace := (operations + transfers) / j.MaxSeconds
 	return operations * pace, transfers * pace * throughputPerIOPS
-}
-
-// shortfall returns the limit on which the job spends most of its time if it takes too long, or else nil. It assumes
-// that no burst credit is left.
-func (j Job) shortfall(l Limits) *Shortfall {
-	iops, throughput := l.Reads.Sustained, l.Throughput.Sustained
-	excess := j.Seconds(iops, throughput) / j.MaxSeconds
-	switch {
-	case excess <= 1:
-		return nil
-	case j.Operations/iops > j.Bytes/throughput:
-		return &Shortfall{IOPS, iops, excess * iops}
-	}
-	return &Shortfall{Throughput, throughput, excess * throughput}
 }

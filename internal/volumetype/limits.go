@@ -32,8 +32,7 @@ type Load struct {
 // Need is the I/O that a workload requires of a volume, sustained and in its busiest minute.
 type Need struct {
 	Sustained   Load
-	WorstMinute Load  // may be served from burst credit
-	Jobs        []Job // each has the volume to itself
+	WorstMinute Load // may be served from burst credit
 	// FsyncLatency is the highest acceptable, in seconds; 0 accepts any.
 	FsyncLatency float64
 }
@@ -69,11 +68,6 @@ func (l Limits) shortfall(need Need) *Shortfall {
 	} {
 		if s.Required > s.Offered {
 			return &s
-		}
-	}
-	for _, job := range need.Jobs {
-		if short := job.shortfall(l); short != nil {
-			return short
 		}
 	}
 	return nil

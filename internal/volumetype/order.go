@@ -78,10 +78,5 @@ func (n Need) peakRates() (iops, throughput float64) {
 		iops = max(iops, load.Reads+load.Writes)
 		throughput = max(throughput, load.Bytes)
 	}
-	for _, job := range n.Jobs {
-		jobIOPS, jobThroughput := job.Rates()
-		iops = max(iops, jobIOPS)
-		throughput = max(throughput, jobThroughput)
-	}
 	return iops, throughput
 }

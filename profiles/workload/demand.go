@@ -30,6 +30,8 @@ type Demand struct {
 	// BlockLoad is the bytes of I/O for which publishes wait when a stream loads a cold block: the block
 	// itself, plus the writeback of one stream that is queued ahead of it.
 	BlockLoad float64 `json:"block_load"`
+	// LargestSync is the bytes that the periodic sync of the busiest stream writes.
+	LargestSync float64 `json:"largest_sync"`
 	// Space is the free space that the store needs. It is 0 if the size of the store is unknown.
 	Space float64 `json:"space"`
 }
@@ -130,6 +132,7 @@ func (w Workload) DemandOn(fsyncSeconds float64) Demand {
 		StartupReads:      Sum(w, func(g StreamGroup) float64 { return g.WindowBytes(largeBlock) }),
 		RecoveryReads:     float64(w.StoreSize()),
 		BlockLoad:         w.largestBlockLoad(),
+		LargestSync:       w.largestSync(),
 		Space:             w.requiredSpace(),
 	}
 }
@@ -162,20 +165,27 @@ func (g StreamGroup) DurableRaftGroups() int {
 func (w Workload) largestBlockLoad() float64 {
 	largest := float64(typicalBlock)
 	for _, g := range w.Streams {
-		if g.ColdReadThroughput() > 0 || g.HasRandomReads() {
+		if g.readsColdBlocks() {
 			largest = max(largest, w.Server.blockLoad(g))
 		}
 	}
 	return largest
 }
 
+// readsColdBlocks reports whether the streams of g load blocks from the volume.
+func (g StreamGroup) readsColdBlocks() bool { return g.ColdReadThroughput() > 0 || g.HasRandomReads() }
+
+// coldBlockBytes returns the size of a block that a stream of g loads.
+func (g StreamGroup) coldBlockBytes() float64 {
+	groupSize := cmp.Or(g.StoreSize(), largestSize) // 0 is unknown
+	return min(largeBlock, float64(groupSize)/float64(g.Count))
+}
+
 // blockLoad returns the bytes of a cold block of g, plus the bytes that one of its streams writes back at
 // once.
 func (s Server) blockLoad(g StreamGroup) float64 {
-	streams := float64(g.Count)
-	groupSize := cmp.Or(g.StoreSize(), largestSize) // 0 is unknown
-	block := min(largeBlock, float64(groupSize)/streams)
-	dirtyPerStream := g.KeptBytes(s.DirtyAge(g)) / streams
+	block := g.coldBlockBytes()
+	dirtyPerStream := g.KeptBytes(s.DirtyAge(g)) / float64(g.Count)
 	writeback := min(block, dirtyPerStream)
 	if g.Replicated() {
 		writeback *= 2 // the Raft log has the same messages

@@ -22,6 +22,9 @@ type Order struct {
 	SizeKnown bool `json:"size_known"`
 	// Restart is the restart on a volume with exactly the required IOPS and throughput.
 	Restart Restart `json:"restart"`
+	// ForSyncWarning is the bytes per second with which check does not warn of WriteFullState during a sync. It is 0
+	// if the required throughput suffices for that.
+	ForSyncWarning float64 `json:"throughput_without_sync_warning,omitempty"`
 	// Volumes has each volume type, by vendor.
 	Volumes []Volume `json:"volume_types"`
 	// Unmodeled are the user's thresholds that only a measurement can evaluate.
@@ -95,6 +98,10 @@ func NewOrder(w workload.Workload, thresholds []profiles.Threshold) (Order, erro
 	for _, t := range thresholds {
 		if t.Custom && !s.models(t) {
 			order.Unmodeled = append(order.Unmodeled, t)
+		}
+		aboutSync := t.Metric == metrics.WriteFullStateSync && !t.Custom
+		if aboutSync && s.syncThroughput(t.Value) > order.Throughput.Required {
+			order.ForSyncWarning = SyncThroughput(w, t.Value)
 		}
 	}
 	return order, nil
@@ -185,35 +192,36 @@ func (s sizing) volumes() []Volume {
 	return slices.Concat(vendors...)
 }
 
-// volumeNeed returns the needs in the form in which each type compares them with its own limits. Short peaks
-// may use burst credits, and a start-up may trade IOPS for throughput.
+// lastingPurposes are those whose I/O may outlast a burst credit.
+var lastingPurposes = []Purpose{
+	ForSteadyLoad, ForRandomReads, ForSerialFsyncs, ForBacklog, ForWarmup, ForStartup, ForCrashRecovery, ForThreshold,
+}
+
+// volumeNeed returns the requirements in the form in which each type compares them with its own limits. Short peaks
+// may use burst credits.
 func (s sizing) volumeNeed() volumetype.Need {
-	iops := strictest(s.iopsNeeds()...)
-	throughput := strictest(s.throughputNeeds()...)
+	required := s.requirements()
+	iops := required.IOPS
+	throughput := required.Throughput
 	readShare := 0.0
 	if s.demand.ReadIOPS > 0 {
 		readShare = s.demand.ReadIOPS / (s.demand.ReadIOPS + s.demand.WriteIOPS)
 	}
-	steadyIOPS := max(iops.Of(ForSteadyLoad), iops.Of(ForSerialFsyncs), iops.Of(ForThreshold))
-	steadyReads := math.Round(readShare * steadyIOPS)
-	var steadyThroughput float64
-	for _, purpose := range []Purpose{ForSteadyLoad, ForRandomReads, ForBacklog, ForWarmup, ForThreshold} {
+	var steadyIOPS, steadyThroughput float64
+	for _, purpose := range lastingPurposes {
+		steadyIOPS = max(steadyIOPS, iops.Of(purpose))
 		steadyThroughput = max(steadyThroughput, throughput.Of(purpose))
 	}
-
-	need := volumetype.Need{
+	steadyReads := max(math.Round(readShare*steadyIOPS), iops.Of(ForStartup), iops.Of(ForCrashRecovery))
+	return volumetype.Need{
 		Sustained: volumetype.Load{
 			Reads:  steadyReads,
 			Writes: steadyIOPS - steadyReads,
 			Bytes:  steadyThroughput,
 		},
 		WorstMinute:  volumetype.Load{Writes: iops.Required, Bytes: throughput.Required},
-		FsyncLatency: s.fsyncLatency().Required,
+		FsyncLatency: required.FsyncLatency.Required,
 	}
-	for _, goal := range s.startupGoals() {
-		need.Jobs = append(need.Jobs, goal.job)
-	}
-	return need
 }
 
 // volume returns the smallest volume of type t that meets need and has size bytes.

@@ -196,6 +196,9 @@ var increases = map[string]func(g *workload.StreamGroup, factor float64){
 	"stored":  func(g *workload.StreamGroup, factor float64) { g.Stored *= units.Size(factor + 1) },
 	"max_age": func(g *workload.StreamGroup, factor float64) { g.Config.MaxAge *= units.Duration(factor + 1) },
 	"streams": func(g *workload.StreamGroup, _ float64) { // each with the same load
+		if g.HasRandomReads() && g.Count == 1 { // two streams use a volume better than one
+			return
+		}
 		g.Count *= 2
 		g.Rate *= 2
 		g.Stored *= 2

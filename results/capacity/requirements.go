@@ -78,10 +78,12 @@ const (
 	ForThroughput    Purpose = "throughput"    // the operations that the required throughput takes
 	ForStartup       Purpose = "startup"
 	ForCrashRecovery Purpose = "crash_recovery"
-	ForBlockLoad     Purpose = "block_load"   // of a cold block, for which publishes wait
-	ForRandomReads   Purpose = "random_reads" // the steady load plus the reads of gets and KV puts
-	ForBacklog       Purpose = "backlog"      // of queues whose consumers fall behind
-	ForThreshold     Purpose = "threshold"    // on the IOPS or the throughput itself
+	ForBlockLoad     Purpose = "block_load"    // of a cold block, for which publishes wait
+	ForRandomReads   Purpose = "random_reads"  // of one stream, which loads one block at a time
+	ForWriteback     Purpose = "writeback"     // of all streams at once
+	ForPeriodicSync  Purpose = "periodic_sync" // of the busiest stream, which can block it
+	ForBacklog       Purpose = "backlog"       // of queues whose consumers fall behind
+	ForThreshold     Purpose = "threshold"     // on the IOPS or the throughput itself
 	ForWarmup        Purpose = "warmup"
 	ForStore         Purpose = "store"
 	ForReservation   Purpose = "reservation" // of max_bytes, where that exceeds the store
@@ -143,10 +145,13 @@ type sizing struct {
 	workload   workload.Workload
 	thresholds []profiles.Threshold
 	demand     workload.Demand
+	burst      float64 // see workload.Workload.WritebackBurst
 }
 
+// newSizing returns the sizing for a device that limits its queue of writeback.
 func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
-	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w)}
+	const limited = true
+	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w), burst: w.WritebackBurst(limited)}
 }
 
 // peakDemand returns the demand of w, with the cold reads of a lower rate if those are more. A small stream
@@ -169,12 +174,11 @@ func peakDemand(w workload.Workload) workload.Demand {
 	return demand
 }
 
-// requirements returns the strictest need for each quantity. The IOPS must also suffice to transfer the
-// required throughput.
+// requirements returns the strictest need for each quantity.
 func (s sizing) requirements() Requirements {
 	startupIOPS, startupThroughput := s.startupNeeds()
 	throughput := strictest(slices.Concat(s.throughputNeeds(), startupThroughput)...)
-	transfers := Need{Purpose: ForThroughput, Required: math.Ceil(throughput.Required / workload.RequestSize)}
+	transfers := s.transferNeed(throughput.Required)
 	return Requirements{
 		IOPS:         strictest(slices.Concat(s.iopsNeeds(), startupIOPS, []Need{transfers})...),
 		Throughput:   throughput,
@@ -184,14 +188,21 @@ func (s sizing) requirements() Requirements {
 	}
 }
 
-// decidesOrder reports whether a need may derive from t. The built-in thresholds on a restart only warn that
-// the startup probe or the clients need more time, which is cheaper to allow than to buy.
+// transferNeed returns the IOPS that a throughput in bytes per second takes, beside the small writes of the workload.
+func (s sizing) transferNeed(throughput float64) Need {
+	smallWrites := max(0, s.demand.WriteIOPS-s.demand.WriteThroughput/workload.RequestSize)
+	return Need{Purpose: ForThroughput, Required: math.Ceil(throughput/workload.RequestSize + smallWrites)}
+}
+
+// decidesOrder reports whether a need may derive from t. Some built-in warnings are about rare events, which are
+// cheaper to allow for than to buy off: a slow restart, and a state write that coincides with a sync.
 func decidesOrder(t profiles.Threshold) bool {
 	_, aboutRestart := restartPurposes[t.Metric]
+	warnsOfSync := t.Metric == metrics.WriteFullStateSync && t.Level == profiles.LevelWarn
+	builtInAboutRareEvent := (aboutRestart || warnsOfSync) && !t.Custom
 	isRate := t.BaseUnit() == units.PerSecond || t.BaseUnit() == units.BytesPerSecond
 	demandsSpeed := isRate == t.Op.HigherIsBetter() // a minimum for a rate, or a maximum for anything else
-	builtInAboutRestart := aboutRestart && !t.Custom
-	return demandsSpeed && !builtInAboutRestart
+	return demandsSpeed && !builtInAboutRareEvent
 }
 
 // thresholdNeed returns the need of the strictest threshold with the given ID, including the margin. Required
@@ -306,8 +317,10 @@ func (s sizing) iopsNeeds() []Need {
 func (s sizing) throughputNeeds() []Need {
 	load := s.demand.WriteThroughput + s.demand.ReadThroughput
 	return []Need{
-		s.shareNeed(s.sequentialLoad(), metrics.ThroughputShare),
+		s.shareNeed(load, metrics.ThroughputShare),
 		s.randomReadsNeed(load),
+		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
+		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
 		s.backlogNeed(load),
 		s.minRateNeed(metrics.WriteThroughput, metrics.ReadThroughput),
 		s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),
@@ -352,15 +365,36 @@ func (s sizing) sequentialLoad() float64 {
 	return s.demand.WriteThroughput + s.demand.ReadThroughput - s.demand.RandomReads
 }
 
-// randomReadsNeed returns the need of a load in bytes per second that includes random reads, if there are
-// any.
+// randomReadsNeed returns the need of the stream with the most random reads, which loads one block at a time and so
+// cannot keep the volume busy. load is the bytes per second of the whole workload.
 func (s sizing) randomReadsNeed(load float64) Need {
-	if s.demand.RandomReads == 0 {
+	// On volumes with just enough IOPS for their throughput, a stream reached 63% to 72% of it. Margin covers the rest.
+	const efficiency = 0.8
+	var busiest float64
+	for i, reads := range s.workload.RandomReads() {
+		busiest = max(busiest, reads.Throughput()/float64(s.workload.Streams[i].Count))
+	}
+	if busiest == 0 {
 		return Need{}
 	}
-	n := s.shareNeed(load, metrics.TotalThroughputShare)
+	n := s.shareNeed(s.sequentialLoad()+busiest/efficiency, metrics.ThroughputShare)
 	n.Purpose = ForRandomReads
+	n.Demand = load
 	return n
+}
+
+// SyncThroughput returns the bytes per second, including Margin, with which the periodic sync of the busiest stream
+// of w ends within some seconds.
+func SyncThroughput(w workload.Workload, seconds float64) float64 {
+	return withMargin(newSizing(w, nil).syncThroughput(seconds))
+}
+
+// syncThroughput is SyncThroughput without the margin. The stream is blocked during its sync, but the others go on.
+func (s sizing) syncThroughput(seconds float64) float64 {
+	const writtenAndRead = 2
+	own := writtenAndRead * s.demand.LargestSync / workload.WritebackAge.Seconds()
+	others := max(0, s.demand.WriteThroughput+s.demand.ReadThroughput-own)
+	return rateToFinish(others, s.demand.LargestSync)(seconds)
 }
 
 // memory returns Requirements.Memory, in whole GiB.

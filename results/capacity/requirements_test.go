@@ -67,7 +67,7 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 
 	runtest.AddScalar(run, metrics.DemandRandomReads, excess*d.RandomReads)
 	reads := runtest.AddScalar(run, metrics.ReadThroughput, v.throughput)
-	reads.Metrics = append(reads.Metrics, metrics.TotalThroughputShare, metrics.WarmupWait)
+	reads.Metrics = append(reads.Metrics, metrics.WarmupWait)
 	runtest.AddScalar(run, metrics.Startup, excess*d.StartupReads/v.sustainedThroughput)
 	runtest.AddScalar(run, metrics.WriteIOPS, v.iops)
 	runtest.AddScalar(run, metrics.WriteThroughput, v.throughput)
@@ -77,12 +77,13 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	spareIOPS, spareThroughput := max(1e-9, v.iops-iops), max(1e-9, v.throughput-bytes)
 	addLatency(metrics.Election, excess*d.ElectionWrites/spareIOPS)
 	addLatency(metrics.BlockWrite, max(1e-3, excess*d.BlockLoad/spareThroughput))
+	addLatency(metrics.WriteFullStateSync, max(1e-3, excess*d.LargestSync/v.throughput))
 	addLatency(metrics.Fsync, max(v.fsyncLatency, 3/v.iops))
 	if w.StoreSize() > 0 {
 		runtest.AddScalar(run, metrics.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
 	}
 	for i, g := range w.Streams {
-		blockLoad := measure.Value(metrics.BlockLoad, v.throughput).Of(w.Subject(i))
+		blockLoad := measure.Value(metrics.BlockLoad, 0.8*v.throughput).Of(w.Subject(i))
 		runtest.AddStep(run, "blocks of "+g.Name, runtest.Round(blockLoad))
 		if serial := w.Only(g.Name).SerialFsyncs(); serial > 0 {
 			rate := measure.Value(metrics.PublishRate, g.Rate/(excess*serial*v.fsyncLatency))
@@ -118,14 +119,15 @@ func TestRequirementsPass(t *testing.T) {
 			for name, v := range volumes {
 				for _, excess := range []float64{1, 1.2} {
 					for _, f := range evaluate.Run(v.run(t, w, excess)).Problems() {
-						if f.AboutColdStart() {
+						statedSyncWarning := f.Metric() == metrics.WriteFullStateSync && f.Outcome == evaluate.Warned
+						if f.AboutColdStart() || statedSyncWarning {
 							continue // it is a stated consequence
 						}
 						t.Errorf("%s %+v at %v times the formula's demand: %s %s", name, v, excess, f.ID(), f.Outcome)
 					}
 				}
-				if v.size < headline.size {
-					t.Errorf("%s has %v bytes, want at least %v", name, v.size, headline.size)
+				if v.size < headline.size || v.iops < headline.iops || v.throughput < headline.throughput {
+					t.Errorf("%s is %+v, want at least %+v", name, v, headline)
 				}
 			}
 			half := idealVolume{headline.iops / 2, throughput / 2, throughput / 2, headline.size, latency}

@@ -50,7 +50,7 @@ func (t Trial) Growth(miss results.Status) float64 {
 	var factors []float64
 	for _, h := range t.Resources {
 		switch {
-		case h.IsTime() && h.AtLeast: // an operation timed out, so its latency is unknown
+		case h.TimedOut(): // its latency is unknown
 			return 0
 		case miss == results.Warn:
 			factors = append(factors, h.Ratio)
@@ -128,7 +128,7 @@ func (t *Trial) addProblems(problems []evaluate.Finding) {
 // addShares computes which fractions of the volume's capacity the demand d takes, and sets Shares.
 func (t *Trial) addShares(d evaluate.Demand) {
 	t.Shares = map[metrics.Metric]float64{}
-	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare} {
+	for _, metric := range []metrics.Metric{metrics.IOPSShare, metrics.ThroughputShare} {
 		uses := evaluate.Uses(t.Run, d, metric)
 		if uses == nil {
 			continue

@@ -111,7 +111,7 @@ const (
 // Find returns the cause of a missed threshold. The cause is CPU, which makes the miss inconclusive, only if
 // the rounds had CPU contention and the device was not slow. CPU contention never explains data loss.
 func Find(c Case) Cause {
-	s := observe(c.Readings)
+	s := Observe(c.Readings)
 	c.ioLimit, c.ioLimitBelow = c.reachedIOLimit()
 	name := s.classify(c)
 	cpuMayExplain := name == Device || name == Unknown
@@ -124,7 +124,7 @@ func Find(c Case) Cause {
 // OfIncident returns the layer that hung or returned an error. In order of precedence, this is a network file
 // system, a throttle that the readings before the incident show, the block device, or the file system.
 func OfIncident(c Case) Cause {
-	s := observe(c.Readings)
+	s := Observe(c.Readings)
 	// ioLimitBelow stays false, so that a busy device rules out a throttle: a hung device is busy too.
 	c.ioLimit, _ = c.reachedIOLimit()
 	switch {
@@ -140,7 +140,7 @@ func OfIncident(c Case) Cause {
 
 // SlowDevice reports whether the mean request latency of the readings' rounds reached DeviceSlow.
 func SlowDevice(readings measure.Readings) bool {
-	return observe(readings).requestLatency() >= DeviceSlow
+	return Observe(readings).requestLatency() >= DeviceSlow
 }
 
 // reachedIOLimit returns the first cgroup I/O limit that a round came close to, or nil. below reports that

@@ -24,8 +24,8 @@ type Stats struct {
 	Total           float64 // the sum of the latencies of all operations, seconds
 }
 
-// observe aggregates the system statistics of the readings' rounds.
-func observe(readings measure.Readings) Stats {
+// Observe aggregates the system statistics of the readings' rounds.
+func Observe(readings measure.Readings) Stats {
 	s := Stats{Stopped: allEndInStall(readings), CPU: readings.Rounds().CPUUse()}
 	for _, r := range readings {
 		s.addSemaphoreWaits(r)

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"storebench/internal/metrics"
+	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/cause"
 	"storebench/results/measure"
 )
 
@@ -123,17 +125,53 @@ func Uses(run *results.Run, d Demand, share metrics.Metric) (uses []Use) {
 	case metrics.IOPSShare:
 		uses = []Use{{d.WriteIOPS + d.ReadIOPS, CapacityOf(rec, metrics.WriteIOPS)}}
 	case metrics.ThroughputShare:
-		uses = []Use{{d.WriteThroughput, CapacityOf(rec, metrics.WriteThroughput)}}
-		if sequential := d.ReadThroughput - d.RandomReads; sequential > 0 {
-			uses = append(uses, Use{sequential, CapacityOf(rec, metrics.ReadThroughput)})
+		if !run.Workload.HasRandomReads() {
+			return sequentialUses(rec, d)
 		}
-	case metrics.TotalThroughputShare:
 		if reads := RandomReadsOf(run); reads != nil {
 			uses = reads.uses()
 		}
 	}
+	return ifMeasured(uses)
+}
+
+// sequentialUses returns the terms of metrics.ThroughputShare for the writes and the sequential reads, or nil if a
+// capacity was not measured.
+func sequentialUses(rec *results.Recording, d Demand) []Use {
+	uses := []Use{{d.WriteThroughput, CapacityOf(rec, metrics.WriteThroughput)}}
+	if sequential := d.ReadThroughput - d.RandomReads; sequential > 0 {
+		uses = append(uses, Use{sequential, CapacityOf(rec, metrics.ReadThroughput)})
+	}
+	return ifMeasured(uses)
+}
+
+// ifMeasured returns uses, or nil if one of their capacities was not measured.
+func ifMeasured(uses []Use) []Use {
 	if slices.ContainsFunc(uses, func(u Use) bool { return !u.Capacity.measured() }) {
 		return nil
 	}
 	return uses
+}
+
+// WritebackBurst returns the bytes of I/O for which a stream can wait on the volume of a run.
+func WritebackBurst(run *results.Run) float64 {
+	return run.Workload.WritebackBurst(run.Volume.LimitsWriteback())
+}
+
+// IOPSLimitThroughput reports whether the volume's IOPS explain its write throughput: while that was measured, it
+// completed about as many operations as it can. An operation is a request of the device, or on a volume that counts
+// a larger request several times, workload.RequestSize.
+func IOPSLimitThroughput(rec *results.Recording) bool {
+	// The journal's writes take up to a fifth of the IOPS. More than the IOPS shows that the volume counts otherwise.
+	const minShare, maxShare = 0.8, 1.1
+	iops := CapacityOf(rec, metrics.WriteIOPS)
+	writes := CapacityOf(rec, metrics.WriteThroughput)
+	if !iops.measured() || !writes.measured() || writes.AtLeast {
+		return false
+	}
+	atLimit := func(operations float64) bool {
+		return operations >= minShare*iops.Value && operations <= maxShare*iops.Value
+	}
+	requests := cause.Observe(writes.Readings).IOPS
+	return atLimit(requests) || atLimit(writes.Value/workload.RequestSize)
 }

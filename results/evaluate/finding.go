@@ -55,7 +55,7 @@ const (
 	// LowerBound means that the true value may be higher: operations timed out, or the load generator limited
 	// a rate.
 	LowerBound
-	// UpperBound means that the true value may be lower: the value is a share, and its capacity is a lower
+	// UpperBound means that the true value may be lower: the value derives from a capacity that is a lower
 	// bound.
 	UpperBound
 )
@@ -183,7 +183,12 @@ func (f Finding) AboutCapacity() bool {
 	}
 	isMinimum := f.Threshold.Op.HigherIsBetter()
 	isUtilization := f.Metric().Unit() == units.Ratio
-	return isMinimum || isUtilization || f.Metric() == metrics.Backlog
+	return isMinimum || isUtilization || f.AboutShortage() || f.Metric() == metrics.Backlog
+}
+
+// AboutShortage reports whether f compares the workload's demand with what a saturation test of the volume measured.
+func (f Finding) AboutShortage() bool {
+	return f.Metric().Is(metrics.Share) || f.Metric() == metrics.WritebackWait
 }
 
 // AboutColdStart reports whether f concerns the time after a restart rather than steady load.

@@ -92,10 +92,15 @@ func (g *growth) valueAt(f Finding, value float64) func(factor float64) float64 
 	case metrics.IOPSShare:
 		return g.iopsShare
 	case metrics.ThroughputShare:
+		if reads := RandomReadsOf(g.run); reads != nil {
+			return func(factor float64) float64 { return TotalShare(g.randomReads(*reads, factor).uses()) }
+		}
 		return func(factor float64) float64 { return TotalShare(g.throughputUses(factor)) }
-	case metrics.TotalThroughputShare:
-		reads := *RandomReadsOf(g.run)
-		return func(factor float64) float64 { return TotalShare(g.randomReads(reads, factor).uses()) }
+	case metrics.WritebackWait:
+		limited := g.run.Volume.LimitsWriteback()
+		return func(factor float64) float64 {
+			return g.run.Workload.Scaled(factor).WritebackBurst(limited) / g.writes.Value
+		}
 	case metrics.WarmupWait:
 		reads := *RandomReadsOf(g.run)
 		return func(factor float64) float64 { return g.randomReads(reads, factor).Warmup().MaxWait }
@@ -132,7 +137,7 @@ func (g *growth) iopsShare(factor float64) float64 {
 	return (d.WriteIOPS + d.ReadIOPS) / g.iops.Value
 }
 
-// throughputUses returns the terms of metrics.ThroughputShare at a factor.
+// throughputUses returns the terms of metrics.ThroughputShare at a factor, without the run's own random reads.
 func (g *growth) throughputUses(factor float64) []Use {
 	d := g.demand(factor)
 	uses := []Use{{d.WriteThroughput, g.writes}}
@@ -143,7 +148,7 @@ func (g *growth) throughputUses(factor float64) []Use {
 }
 
 // newRandomReads returns the bytes per second of the random reads that only begin at a higher rate, because subjects
-// then reach their limit. The run has no threshold of its own for them, so they count as uncached, sequential reads.
+// then reach their limit. The run has not measured their block loads, so they count as uncached, sequential reads.
 func (g *growth) newRandomReads(factor float64) (throughput float64) {
 	if g.run.Workload.HasRandomReads() {
 		return 0

@@ -22,7 +22,7 @@ const (
 var resourceMetrics = []metrics.Metric{
 	metrics.IOPSShare, metrics.ThroughputShare, metrics.StreamUtilization, metrics.PublishRate, metrics.BlockWrite,
 	metrics.Get, metrics.Election, metrics.WriteFullStateSync, metrics.Startup, metrics.CrashRecovery,
-	metrics.TotalThroughputShare, metrics.WarmupWait,
+	metrics.WritebackWait, metrics.WarmupWait,
 }
 
 // Headroom is how far the rates of a workload can grow, with the same streams, consumers, keys and limits,
@@ -38,7 +38,7 @@ type Headroom struct {
 	Measured float64    `json:"measured"`
 	Unit     units.Unit `json:"unit"`
 	// AtLeast reports that Measured is a lower bound: the CPUs limited a rate, or an operation timed out. For
-	// a share, it reports an upper bound.
+	// a share or the wait behind writeback, it reports an upper bound.
 	AtLeast bool `json:"at_least,omitempty"`
 	// Limit is the factor at which the verdict becomes FAIL; 0 if the resource fails at no rate.
 	Limit  float64        `json:"limit_ratio,omitempty"`
@@ -50,6 +50,11 @@ func (h Headroom) CanFail() bool { return h.Limit > 0 }
 
 // IsTime reports whether the resource is a time, of which less is better.
 func (h Headroom) IsTime() bool { return h.Unit == units.Seconds }
+
+// TimedOut reports whether Measured is the latency of an operation that did not finish.
+func (h Headroom) TimedOut() bool {
+	return h.IsTime() && h.AtLeast && h.Resource != metrics.WritebackWait
+}
 
 // DependsOnLoad reports whether another workload can change a finding of the run. Any other warning, such as
 // about the fsync latency of the idle volume, limits neither the headroom nor the load that a plan recommends.

@@ -2,6 +2,7 @@ package evaluate_test
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,21 +30,21 @@ func capacityRun(t *testing.T, change func(*workload.Workload), iops, throughput
 	change(&run.Workload)
 	run.Volume.SizeBytes, run.Volume.AvailableBytes = 1<<40, 1<<39
 	runtest.AddDemand(run, defaultDemand)
-	add := func(metric, bounded metrics.Metric, x float64) {
+	add := func(metric metrics.Metric, x float64, bounded ...metrics.Metric) {
 		if x == 0 {
 			return
 		}
 		runtest.AddScalar(run, metric, x)
 		for _, threshold := range p.Thresholds {
-			if threshold.Metric == bounded && threshold.When.Holds(run.Workload) {
+			if slices.Contains(bounded, threshold.Metric) && threshold.When.Holds(run.Workload) {
 				run.Thresholds = append(run.Thresholds, threshold)
 			}
 		}
 	}
-	add(metrics.WriteIOPS, metrics.IOPSShare, iops)
-	add(metrics.WriteThroughput, metrics.ThroughputShare, throughput)
-	add(metrics.ReadThroughput, "", throughput)
-	add(metrics.PublishRate, metrics.PublishRate, synced)
+	add(metrics.WriteIOPS, iops, metrics.IOPSShare)
+	add(metrics.WriteThroughput, throughput, metrics.ThroughputShare, metrics.WritebackWait)
+	add(metrics.ReadThroughput, throughput)
+	add(metrics.PublishRate, synced, metrics.PublishRate)
 	return run
 }
 
@@ -63,13 +64,13 @@ func TestHeadroom(t *testing.T) {
 		resource metrics.Metric
 		ratio    float64
 	}{
-		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, metrics.ThroughputShare, 7.6},
+		{"gp3", capacityRun(t, unchanged, 3000, 125e6, 0), results.Pass, metrics.ThroughputShare, 33},
 		// The share of the IOPS is nearer to its warning, but the state writes of the consumers are at their cap.
-		{"600 IOPS", capacityRun(t, unchanged, 600, 125e6, 0), results.Pass, metrics.ThroughputShare, 7.6},
+		{"600 IOPS", capacityRun(t, unchanged, 600, 60e6, 0), results.Pass, metrics.WritebackWait, 8.4},
 		{"300 IOPS", capacityRun(t, unchanged, 300, 125e6, 0), results.Warn, metrics.IOPSShare, 0.15},
 		{"200 IOPS", capacityRun(t, unchanged, 200, 125e6, 0), results.Fail, metrics.IOPSShare, 0.1},
-		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.ThroughputShare, 0.33},
-		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.ThroughputShare, 0.13},
+		{"20 MB/s", capacityRun(t, unchanged, 3000, 20e6, 0), results.Warn, metrics.WritebackWait, 0.46},
+		{"10 MB/s", capacityRun(t, unchanged, 3000, 10e6, 0), results.Fail, metrics.WritebackWait, 0.16},
 		{"32 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 32), results.Fail, metrics.PublishRate, 0.16},
 		{"150 of 100 msg/s", capacityRun(t, synced, 3000, 125e6, 150), results.Warn, metrics.PublishRate, 0.75},
 	} {

@@ -80,8 +80,10 @@ func inputsOf(f Finding) []metrics.Metric {
 	case metrics.IOPSShare:
 		return []metrics.Metric{metrics.WriteIOPS, metrics.DemandDeviceIOPS}
 	case metrics.ThroughputShare:
-		return []metrics.Metric{metrics.WriteThroughput, metrics.ReadThroughput, metrics.DemandWriteThroughput}
-	case metrics.TotalThroughputShare, metrics.WarmupWait:
+		return []metrics.Metric{metrics.WriteThroughput, metrics.ReadThroughput, metrics.DemandWriteThroughput, metrics.BlockLoad}
+	case metrics.WritebackWait:
+		return []metrics.Metric{metrics.WriteThroughput}
+	case metrics.WarmupWait:
 		return []metrics.Metric{metrics.BlockLoad, metrics.ReadThroughput}
 	}
 	return []metrics.Metric{f.Metric()}

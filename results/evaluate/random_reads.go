@@ -14,7 +14,7 @@ import (
 // RandomReads compares the gets and KV puts of a workload with the rate at which a volume loads blocks.
 type RandomReads struct {
 	workload workload.Workload
-	// others are the terms of metrics.ThroughputShare: the writes and the sequential reads.
+	// others are the uses of the writes and the sequential reads.
 	others []Use
 	// volume is the read throughput of the volume.
 	volume Capacity
@@ -32,7 +32,7 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 	}
 	r := &RandomReads{
 		workload: w,
-		others:   Uses(run, *demand, metrics.ThroughputShare),
+		others:   sequentialUses(rec, *demand),
 		volume:   CapacityOf(rec, metrics.ReadThroughput),
 	}
 	lacksCapacity := r.others == nil || r.volume.Value <= 0
@@ -95,14 +95,14 @@ func withholdWarmup(findings []Finding) {
 
 // showsOverload reports whether f is a miss of a built-in failure threshold beyond which requests queue.
 func showsOverload(f Finding) bool {
-	overloadMetrics := []metrics.Metric{metrics.Backlog, metrics.IOPSShare, metrics.TotalThroughputShare}
+	overloadMetrics := []metrics.Metric{metrics.Backlog, metrics.IOPSShare, metrics.ThroughputShare}
 	if !slices.Contains(overloadMetrics, f.Metric()) {
 		return false
 	}
 	return f.Threshold.Level == profiles.LevelFail && !f.Threshold.Custom && f.valueMisses()
 }
 
-// uses returns the terms of metrics.TotalThroughputShare.
+// uses returns the terms of metrics.ThroughputShare.
 func (r RandomReads) uses() []Use { return append(slices.Clone(r.others), r.Use()) }
 
 // cachedLoadsSaturate reports whether block loads from the page cache explain why the streams of the readings

@@ -57,13 +57,13 @@ func semaphoreCanQueue(w workload.Workload) bool {
 	return sizeKnown && w.Server.Semaphore < min(writers, largeSemaphore)
 }
 
-// hasSpareCapacity reports whether the scaled demand passed every threshold on a share, including those on
-// IOPS and throughput. If a volume is closer to its limits, only the latency under the whole load shows
+// hasSpareCapacity reports whether the scaled demand passed every threshold on a share or on the writeback,
+// including those on IOPS and throughput. If a volume is closer to its limits, only the latency under the whole load shows
 // whether the volume keeps up.
 func hasSpareCapacity(findings []Finding) bool {
 	passed := map[metrics.Metric]bool{}
 	for _, f := range findings {
-		if !f.Metric().Is(metrics.Share) {
+		if !f.AboutShortage() {
 			continue
 		}
 		if f.Outcome != Passed {

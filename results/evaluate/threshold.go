@@ -147,6 +147,8 @@ func (c *check) compare() {
 	switch {
 	case t.Metric.Is(metrics.Share):
 		c.compareShare()
+	case t.Metric == metrics.WritebackWait:
+		c.compareWritebackWait()
 	case t.Metric == metrics.WarmupWait:
 		c.compareWarmup()
 	case len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped:
@@ -225,6 +227,21 @@ func (c *check) compareShare() {
 	c.applyCapacityCaveats(largest.Capacity, c.Readings)
 }
 
+// compareWritebackWait compares the threshold with the time that the volume takes for the workload's largest burst
+// of writeback. One run meets the worst case only by chance, so the size of the burst comes from a model.
+func (c *check) compareWritebackWait() {
+	writes := CapacityOf(&c.run.Recording, metrics.WriteThroughput)
+	switch {
+	case writes.measured():
+		c.compareDerived(WritebackBurst(c.run)/writes.Value, writes.Readings)
+		c.applyCapacityCaveats(writes, c.Readings)
+	case c.run.StepOf(metrics.WriteThroughput).Skipped:
+		c.Outcome = Skipped
+	default:
+		c.Outcome = NotMeasured
+	}
+}
+
 // compareWarmup compares the threshold with the max latency of a get or a KV put while the page cache refills
 // after a reboot.
 func (c *check) compareWarmup() {
@@ -262,8 +279,8 @@ func (c *check) setMissing() {
 // volume was the limit.
 func (c *check) applyCapacityCaveats(capacity Capacity, missed measure.Readings) {
 	switch {
-	case capacity.AtLeast && c.Metric().Is(metrics.Share):
-		c.ValueKind = UpperBound // a share is the demand divided by the capacity
+	case capacity.AtLeast && c.Metric().Is(metrics.Derived):
+		c.ValueKind = UpperBound // the value is a demand divided by the capacity
 	case capacity.AtLeast:
 		c.ValueKind = LowerBound
 	}

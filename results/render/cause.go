@@ -81,7 +81,7 @@ func (d *description) describeVolumeCause(run *results.Run) {
 	if d.isFsyncBound(run) && name != cause.CPU {
 		d.evidence = []string{"the fsync rate is below the message rate"}
 	}
-	d.evidence = append(d.evidence, d.volumeEvidence(run.Volume)...)
+	d.evidence = append(d.evidence, d.volumeEvidence(run)...)
 
 	// A rule or an incident has its own fix, which points to the volume or the kernel log. That fix does not
 	// help if the cause is above the device, or is CPU contention.
@@ -160,39 +160,47 @@ func (d description) specificFix(run *results.Run) string {
 		return quotaFix(run, d.Readings)
 	case cause.Device, cause.FileSystem:
 		return d.slowVolumeFix(run)
+	case cause.Throttle:
+		if d.lacksCapacity() {
+			return fixes[cause.Throttle] + "; the workload requires " + describeRates(capacity.RequireFor(run))
+		}
 	}
 	return ""
 }
 
-// slowVolumeFix names the property of the volume that must improve, or returns "" if the metric does not show
-// it.
+// lacksCapacity reports whether more IOPS or throughput, or faster fsyncs, would remove a finding.
+func (d description) lacksCapacity() bool {
+	return d.AboutCapacity() || d.Metric() == metrics.BlockWrite
+}
+
+// slowVolumeFix names the property of the volume that must improve, and the value that it needs. It returns "" if
+// the metric does not show that.
 func (d description) slowVolumeFix(run *results.Run) string {
-	const fsyncFix = "use a volume with lower fsync latency, or lower the message rate (more IOPS do not help)"
 	w := run.Workload.Only(d.Subject)
 	m := d.Metric()
-	unsyncedBlockWrite := m == metrics.BlockWrite && !w.WaitsForFsync()
-	lacksCapacity := d.AboutCapacity() || unsyncedBlockWrite
+	waitsForFsyncs := d.isFsyncBound(run) || m == metrics.StreamUtilization || m == metrics.BlockWrite && w.WaitsForFsync()
 	switch {
 	case d.stallsFastVolume(run):
 		return stallFix
 	case m == metrics.LastChecksum, m == metrics.Get:
 		return "use a volume with lower read latency or more read throughput"
 	case m == metrics.WriteFullStateSync:
-		return "use a volume with more throughput, or spread the messages over more streams"
-	case !lacksCapacity:
+		return d.shorterSyncFix(run)
+	case m == metrics.Election:
+		return "use " + fasterVolume(run) + ", or put fewer streams and consumers on it"
+	case !d.lacksCapacity():
 		return ""
-	case d.isFsyncBound(run) && w.Server.FsyncPerMessage && w.Replicated():
-		return fsyncFix + "; nats-server 2.15 shares fsyncs between the messages of a replicated stream"
-	case d.isFsyncBound(run), m == metrics.StreamUtilization:
-		return fsyncFix
-	case d.Threshold.BaseUnit() == units.BytesPerSecond, m == metrics.ThroughputShare, m == metrics.TotalThroughputShare:
-		return "use a volume with more throughput (more provisioned MB/s, or a local SSD), " +
-			"or lower the message rate or size"
+	case waitsForFsyncs && w.Server.FsyncPerMessage && w.Replicated():
+		return "use " + fasterFsyncs(run) + ", or lower the message rate; " +
+			"nats-server 2.15 shares fsyncs between the messages of a replicated stream"
+	case waitsForFsyncs:
+		return "use " + fasterFsyncs(run) + ", or lower the message rate"
 	case m == metrics.WriteIOPS, m == metrics.IOPSShare:
-		return "use a volume with more provisioned IOPS (storebench plan --requirements says how many), " +
-			"or put fewer active consumers on it"
+		return "use " + fasterVolume(run) + ", or put fewer active consumers on it"
+	case (d.AboutClients() || m == metrics.WritebackWait) && hasLongQueue(run):
+		return shorterQueueFix(run)
 	}
-	return "use a volume with more IOPS or throughput, or lower the message rate"
+	return "use " + fasterVolume(run) + ", or lower the message rate or size"
 }
 
 // quotaFix returns the fix for readings that a CPU quota throttled, or "" if none was throttled. The fix

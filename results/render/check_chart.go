@@ -129,7 +129,7 @@ func (plots checkCharts) chartOf(f evaluate.Finding) *chart {
 		return nil
 	case m == metrics.IOPSShare, m == metrics.WriteIOPS:
 		return plots.iops
-	case m.Is(metrics.Share), m == metrics.WriteThroughput, m == metrics.ReadThroughput:
+	case f.AboutShortage(), m == metrics.WriteThroughput, m == metrics.ReadThroughput:
 		return plots.throughput
 	case m == metrics.Backlog:
 		return plots.backlog
@@ -244,8 +244,7 @@ func (r Check) describeSaturation() string {
 	return ""
 }
 
-// throughputChart plots the workload's throughput against the volume's maximum. It draws the thresholds of
-// the throughput share with the worse outcome.
+// throughputChart plots the workload's throughput against the volume's maximum.
 func (r Check) throughputChart(axis *timeAxis) *chart {
 	c := axis.newChart("Throughput: the workload and the volume's maximum", units.BytesPerSecond)
 	c.addSeries(
@@ -253,14 +252,7 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 		axis.sampledSeries("reads under the workload", seriesColor(1), metrics.DemandReadThroughput, measure.Mean),
 		axis.roundSeries("test of max writes", seriesColor(2), metrics.WriteThroughput),
 		axis.roundSeries("test of max reads", seriesColor(3), metrics.ReadThroughput))
-	share := metrics.ThroughputShare
-	shares := slices.DeleteFunc(r.Verdict.Deciding(), func(f evaluate.Finding) bool {
-		return f.Metric() != metrics.ThroughputShare && f.Metric() != metrics.TotalThroughputShare
-	})
-	if len(shares) > 0 {
-		share = slices.MinFunc(shares, evaluate.BySeverity).Metric()
-	}
-	r.addShare(c, share, func(x float64) string { return formatValue(x, units.BytesPerSecond) })
+	r.addShare(c, metrics.ThroughputShare, func(x float64) string { return formatValue(x, units.BytesPerSecond) })
 	return c
 }
 

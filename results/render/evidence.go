@@ -8,15 +8,16 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/units"
+	"storebench/results"
 	"storebench/results/cause"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
 
 // volumeEvidence returns the statistics that point to the cause, the strongest first.
-func (d description) volumeEvidence(v system.Volume) []string {
+func (d description) volumeEvidence(run *results.Run) []string {
 	stats := d.Cause.Stats
-	fileSystem := []string{"the file system is " + v.FileSystem}
+	fileSystem := []string{"the file system is " + run.Volume.FileSystem}
 	switch {
 	case d.Metric() == metrics.CatchupMissing:
 		return []string{"acknowledged messages were missing after the catch-up"}
@@ -35,6 +36,11 @@ func (d description) volumeEvidence(v system.Volume) []string {
 	}
 	withRates := d.AboutCapacity()
 	device := deviceEvidence(stats, withRates)
+	if d.AboutShortage() && d.Value != nil {
+		ioWait = nil
+		device = d.shortageEvidence(run)
+		fileSystem = slices.Concat(fileSystem, device)
+	}
 
 	var evidence []string
 	switch d.Cause.Name {

@@ -132,7 +132,11 @@ func (d description) lines() (lines page.Lines) {
 		lines.Add("Threshold", d.Threshold.String())
 	}
 	if isMeasuredThreshold(d.Finding) {
-		lines.Add("Result", fmt.Sprintf("%s, measured for %.3g s", formatObserved(d.Finding), d.Readings.Elapsed()))
+		result := formatObserved(d.Finding)
+		if !d.Metric().Is(metrics.Derived) {
+			result += fmt.Sprintf(", measured for %.3g s", d.Readings.Elapsed())
+		}
+		lines.Add("Result", result)
 	}
 	lines.Add("Reason", strings.Join(d.reasons, "; "))
 	lines.Add("Cause", d.causeWithEvidence(len(d.evidence)))

@@ -72,7 +72,7 @@ func TestDescribe(t *testing.T) {
 		{Name: "index", Bytes: 15, Fix: "reduce index"}, {Name: "timers", Bytes: 5, Fix: "reduce timers"},
 	}
 
-	const fsyncFix = "lower fsync latency, or lower the message rate"
+	const fsyncFix = "lower fsync latency (a median of at most … IOPS), or lower the message rate"
 	for _, tt := range []struct {
 		name      string
 		changes   []change
@@ -99,14 +99,13 @@ func TestDescribe(t *testing.T) {
 
 		{"throughput", []change{shortfall("write_throughput > 400B/s", metrics.WriteThroughput)}, "more throughput",
 			""},
-		{"IOPS", []change{shortfall("write_iops > 400/s", metrics.WriteIOPS)}, "more provisioned IOPS … or put fewer",
-			""},
+		{"IOPS", []change{shortfall("write_iops > 400/s", metrics.WriteIOPS)}, "more IOPS (at least 578 IOPS and 6.69 MB/s), or put fewer", ""},
 		{"hang after a shortfall",
 			[]change{shortfall("write_iops > 400/s", metrics.WriteIOPS), incident(results.Stalled, "")},
 			"I/O hang … dmesg", "IOPS"},
-		{"backlog", []change{backlog}, "more IOPS or throughput", "fsync latency"},
-		{"backlog with sync always", []change{always, backlog}, fsyncFix, "2.15"},
-		{"publish rate", []change{always, publishRate}, fsyncFix, "2.15"},
+		{"backlog", []change{backlog}, "at least 578 IOPS and 6.69 MB/s", "fsync latency"},
+		{"backlog with sync always", []change{always, r1, backlog}, fsyncFix, "2.15"},
+		{"publish rate", []change{always, publishRate}, "at least 5,570 IOPS and 34.9 MB/s, or lower the message rate", "2.15"},
 		{"no group commit", []change{always, noGroupCommit, publishRate}, fsyncFix + " … 2.15 shares fsyncs", ""},
 		{"no group commit for R1", []change{always, noGroupCommit, r1, publishRate}, fsyncFix, "2.15"},
 

@@ -15,20 +15,20 @@ import (
 
 // resourceNames maps each resource to its display name.
 var resourceNames = map[metrics.Metric]string{
-	metrics.IOPSShare:            "IOPS",
-	metrics.ThroughputShare:      "throughput",
-	metrics.PublishRate:          "synced publish rate",
-	metrics.BlockWrite:           "block write latency",
-	metrics.Election:             "election time",
-	metrics.StreamUtilization:    "serial fsyncs",
-	metrics.WriteFullStateSync:   "WriteFullState during sync",
-	metrics.Startup:              "start-up time",
-	metrics.CrashRecovery:        "crash recovery time",
-	metrics.Get:                  "get latency",
-	evaluate.StorageLimit:        "storage limit",
-	evaluate.FreeSpace:           "space",
-	metrics.TotalThroughputShare: "throughput with random reads",
-	metrics.WarmupWait:           "warm-up wait",
+	metrics.IOPSShare:          "IOPS",
+	metrics.ThroughputShare:    "throughput",
+	metrics.PublishRate:        "synced publish rate",
+	metrics.BlockWrite:         "block write latency",
+	metrics.Election:           "election time",
+	metrics.StreamUtilization:  "serial fsyncs",
+	metrics.WriteFullStateSync: "WriteFullState during sync",
+	metrics.Startup:            "start-up time",
+	metrics.CrashRecovery:      "crash recovery time",
+	metrics.Get:                "get latency",
+	evaluate.StorageLimit:      "storage limit",
+	evaluate.FreeSpace:         "space",
+	metrics.WritebackWait:      "wait behind writeback",
+	metrics.WarmupWait:         "warm-up wait",
 }
 
 // describeHeadroom returns a text such as "3.00× headroom (an estimate for the volume alone): with the same
@@ -105,7 +105,7 @@ func isShareHeadroom(h evaluate.Headroom) bool { return h.Unit == units.Ratio }
 
 // formatHeadroomRatio formats the headroom as a factor, which is an upper bound if operations timed out.
 func formatHeadroomRatio(h evaluate.Headroom) string {
-	if h.IsTime() && h.AtLeast {
+	if h.TimedOut() {
 		return "<" + strings.TrimPrefix(formatFactor(h.Ratio), "<")
 	}
 	return formatFactor(h.Ratio)
@@ -126,7 +126,7 @@ func formatMeasured(h evaluate.Headroom) string {
 		value = formatRate(h.Measured)
 	}
 	switch {
-	case h.AtLeast && isShareHeadroom(h): // the capacity is a lower bound, so its share is an upper bound
+	case h.AtLeast && h.Resource.Is(metrics.Derived): // the capacity is a lower bound, so this is an upper bound
 		return "at most " + value
 	case h.AtLeast:
 		return "at least " + value

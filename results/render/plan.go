@@ -170,11 +170,8 @@ func (r Plan) describeMachineLimit() string {
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
 
-// Upgrades that several bottlenecks share.
-const (
-	moreCPUs               = "faster or more CPUs"
-	moreMemoryOrThroughput = "more server memory, or a volume with more throughput"
-)
+// moreCPUs is an upgrade that several bottlenecks share.
+const moreCPUs = "faster or more CPUs"
 
 // upgradeAdvice returns what would raise the recommended load, or "" if the trials do not show that.
 func (r Plan) upgradeAdvice() string {
@@ -209,12 +206,10 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 		return moreCPUs + ", or allow a longer start-up"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
-	case m == metrics.TotalThroughputShare:
-		return moreMemoryOrThroughput
-	case aboutStartup, m == metrics.WarmupWait, m == metrics.WriteFullStateSync, m == metrics.ThroughputShare:
+	case f.AboutShortage():
+		return shortageUpgrade(trial.Run, m)
+	case aboutStartup, m == metrics.WarmupWait, m == metrics.WriteFullStateSync:
 		return "a volume with more throughput"
-	case m == metrics.IOPSShare:
-		return "a volume with more IOPS"
 	case m == metrics.Election:
 		return "a volume with more IOPS or lower latency, or use fewer streams and consumers"
 	case dependsOnFsyncs(w):
@@ -225,11 +220,19 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 
 // scarcestShareUpgrade recommends more of the resource that the trials came closest to using up.
 func (r Plan) scarcestShareUpgrade() string {
-	share := scarcestShare(r.Capacity.Trials)
-	if share == metrics.TotalThroughputShare {
-		return moreMemoryOrThroughput
+	return shortageUpgrade(r.Run, scarcestShare(r.Capacity.Trials))
+}
+
+// shortageUpgrade returns what would lower a share, or the wait behind writeback.
+func shortageUpgrade(run *results.Run, m metrics.Metric) string {
+	volume := "a volume with more throughput"
+	if m == metrics.IOPSShare || evaluate.IOPSLimitThroughput(&run.Recording) {
+		volume = "a volume with more IOPS"
 	}
-	return "a volume with more " + resourceNames[share]
+	if m == metrics.ThroughputShare && run.Workload.RandomReadThroughput() > 0 {
+		return "more server memory, or " + volume
+	}
+	return volume
 }
 
 // describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone
@@ -282,7 +285,7 @@ func closestThreshold(trials []capacity.Trial, candidates ...metrics.Metric) (cl
 
 // scarcestShare returns the share of the volume that the trials came closest to using up.
 func scarcestShare(trials []capacity.Trial) metrics.Metric {
-	if t := closestThreshold(trials, metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare); t != nil {
+	if t := closestThreshold(trials, metrics.IOPSShare, metrics.ThroughputShare); t != nil {
 		return t.Metric
 	}
 	return metrics.IOPSShare

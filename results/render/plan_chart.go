@@ -75,7 +75,7 @@ func (r Plan) problemCharts() (charts []*chart) {
 
 // loadMetrics are the metrics that grow with the load.
 var loadMetrics = []metrics.Metric{
-	metrics.IOPSShare, metrics.ThroughputShare, metrics.TotalThroughputShare, metrics.StreamUtilization,
+	metrics.IOPSShare, metrics.ThroughputShare, metrics.WritebackWait, metrics.StreamUtilization,
 	metrics.BlockWrite, metrics.Election, metrics.Startup, metrics.CrashRecovery,
 }
 

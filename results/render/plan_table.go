@@ -19,20 +19,19 @@ var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#elect
 // shortMetricNames has the short names of metrics in the "not passed" column. Other metrics keep their own
 // name.
 var shortMetricNames = map[metrics.Metric]string{
-	metrics.IOPSShare:            "IOPS",
-	metrics.ThroughputShare:      "throughput",
-	metrics.TotalThroughputShare: "throughput",
-	metrics.BlockWrite:           "write",
-	metrics.StreamUtilization:    "serial fsyncs",
+	metrics.IOPSShare:         "IOPS",
+	metrics.ThroughputShare:   "throughput",
+	metrics.WritebackWait:     "writeback",
+	metrics.BlockWrite:        "write",
+	metrics.StreamUtilization: "serial fsyncs",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
-	throughputShare := cmp.Or(shareOf(t, metrics.TotalThroughputShare), shareOf(t, metrics.ThroughputShare))
 	return []string{
 		trialVerdict(t),
 		formatOptional(shareOf(t, metrics.IOPSShare), units.Ratio),
-		formatOptional(throughputShare, units.Ratio),
+		formatOptional(shareOf(t, metrics.ThroughputShare), units.Ratio),
 		maxLatencyCell(t.Run, metrics.BlockWrite),
 		maxLatencyCell(t.Run, metrics.Election),
 		notPassedCell(t),

@@ -3,12 +3,10 @@ package render
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"storebench/internal/metrics"
 	"storebench/internal/units"
-	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
@@ -149,14 +147,11 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 	if d.randomReadFraction(run, use) < minFraction {
 		return false
 	}
-	shareThresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
-		return !t.Metric.Is(metrics.Share)
-	})
-	required := capacity.Require(run.Workload, shareThresholds)
+	required := capacity.RequireFor(run)
 	throughput := formatValue(required.Throughput.Required, units.BytesPerSecond)
 
 	evidenceFormat := "gets and KV puts need %s of cold blocks, and the volume reads %s"
-	fasterReads := fmt.Sprintf("use a volume with %s and %s IOPS", throughput, formatCount(required.IOPS.Required))
+	fasterReads := "use a volume with " + describeRates(required)
 	limitedByOneStream := use.Capacity.Metric == metrics.BlockLoad
 	if limitedByOneStream {
 		evidenceFormat = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
@@ -181,13 +176,11 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 // share, that is their part of the share. For a latency or a backlog, it is their share of the read capacity.
 func (d description) randomReadFraction(run *results.Run, use evaluate.Use) float64 {
 	switch d.Metric() {
-	case metrics.ThroughputShare: // this share leaves out random reads
-		return 0
 	case metrics.IOPSShare:
 		demand := evaluate.DemandOf(&run.Recording)
 		randomReadIOPS := demand.RandomReads / workload.RequestSize
 		return randomReadIOPS / (demand.ReadIOPS + demand.WriteIOPS)
-	case metrics.TotalThroughputShare:
+	case metrics.ThroughputShare:
 		return use.Share() / evaluate.TotalShare(d.Uses)
 	}
 	return use.Share()

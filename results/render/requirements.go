@@ -72,6 +72,10 @@ func (r Requirements) modelNotes() (notes []string) {
 	for _, t := range r.Unmodeled {
 		notes = append(notes, fmt.Sprintf("the order does not cover your threshold %s, which only check can evaluate", t))
 	}
+	if r.ForSyncWarning > 0 {
+		notes = append(notes, "check may warn that the periodic sync can block the busiest stream for seconds, which is rare; "+
+			"more streams, a shorter sync_interval or "+formatValue(r.ForSyncWarning, units.BytesPerSecond)+" avoid that")
+	}
 	if r.Demand.RandomReads > 0 {
 		notes = append(notes, "each stream loads one block at a time, so it may not reach the throughput of a fast volume")
 	}
@@ -103,6 +107,8 @@ var purposeNames = map[capacity.Purpose]string{
 	capacity.ForStore:         "store",
 	capacity.ForReservation:   "max_bytes",
 	capacity.ForRandomReads:   "random reads",
+	capacity.ForWriteback:     "writeback burst",
+	capacity.ForPeriodicSync:  "periodic sync",
 	capacity.ForWarmup:        "warm-up",
 	capacity.ForSerialFsyncs:  "serial fsyncs",
 	capacity.ForBacklog:       "queue backlog",
@@ -112,7 +118,7 @@ var purposeNames = map[capacity.Purpose]string{
 // purposeBases fill the "basis" column for the needs that do not come from a threshold.
 var purposeBases = map[capacity.Purpose]string{
 	capacity.ForSteadyLoad:   "no backlog",
-	capacity.ForThroughput:   "256 KiB per operation",
+	capacity.ForThroughput:   "256 KiB each, and small writes",
 	capacity.ForStore:        "JetStream uses 75%, ext4 8%",
 	capacity.ForReservation:  "the server reserves it",
 	capacity.ForRandomReads:  "no backlog",

@@ -25,7 +25,7 @@ func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []st
 			texts[i] = "for " + text
 		}
 	}
-	texts = append(texts, lagAssumption(w, thresholds), memoryAssumption(w, thresholds))
+	texts = append(texts, lagAssumption(w, thresholds), memoryAssumption(w, thresholds), queueAssumption(w, thresholds))
 	if unfiltered, assumption := withoutFilters(w); assumption != "" {
 		required := capacity.Require(unfiltered, thresholds)
 		texts = append(texts, assumption+", "+describeRequiredRates(required))
@@ -34,8 +34,7 @@ func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []st
 }
 
 func describeRequiredRates(r capacity.Requirements) string {
-	return fmt.Sprintf("each server requires %s IOPS and %s",
-		formatCount(r.IOPS.Required), formatValue(r.Throughput.Required, units.BytesPerSecond))
+	return "each server requires " + describeRates(r)
 }
 
 // lagAssumption states what the queues of w require if their consumers are always behind. It returns "" if
@@ -57,6 +56,18 @@ func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string 
 	}
 	return fmt.Sprintf("a backlog is rare, and acks may take seconds during one; if consumers are usually behind "+
 		"(`lag: %s` in a profile), %s", lag, describeRequiredRates(withLag))
+}
+
+// queueAssumption states what w requires of a device that does not limit its queue of writeback. It returns "" if the
+// margin of the order already covers that.
+func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
+	withLongQueue := capacity.RequireWithLongQueue(w, thresholds)
+	asGiven := capacity.Require(w, thresholds)
+	if withLongQueue.Throughput.Required <= capacity.Margin*asGiven.Throughput.Required {
+		return ""
+	}
+	return "the device throttles writeback (wbt_lat_usec) or queues at most 32 MiB, which check verifies; otherwise " +
+		describeRequiredRates(withLongQueue)
 }
 
 // decidesSize reports whether group g matters for the size of the volume: it has no limits, or it takes at

@@ -296,8 +296,8 @@ func (r Check) titleDetail(f evaluate.Finding) string {
 	aboutStartup := startup.Seconds != 0
 	ranReducedLoad := r.Run.StepOf(f.Metric()).Fraction > 0 // 0 stands for the whole workload
 	switch {
-	case f.Metric() == metrics.ThroughputShare && r.Run.Workload.HasRandomReads():
-		return "no random reads"
+	case f.Metric() == metrics.WritebackWait:
+		return "model"
 	case ranReducedLoad:
 		return "reduced load"
 	case !aboutStartup:
@@ -324,6 +324,9 @@ func (r Check) describeVolumeRates() string {
 			text = formatCount(c.Value) + " IOPS"
 		case metrics.WriteThroughput:
 			text = formatValue(c.Value, m.Unit()) + " written"
+			if evaluate.IOPSLimitThroughput(&r.Run.Recording) {
+				text += " (limited by the IOPS)"
+			}
 		default:
 			text = formatValue(c.Value, m.Unit()) + " read"
 		}

@@ -158,7 +158,7 @@ func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
 	for _, reading := range run.Rounds.Readings(metrics.BlockLoad) {
 		*reading.Value = 32e6 // the workload needs 29 MB/s
 	}
-	checkContains(t, output(t, NewCheck(run), "text"), "✗ share of throughput with random reads", "? max wait during warm-up")
+	checkContains(t, output(t, NewCheck(run), "text"), "✗ share of throughput", "? max wait during warm-up")
 }
 
 func TestShareThatIsAnUpperBound(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
@@ -128,8 +129,8 @@ func describeSideOfThreshold(f evaluate.Finding) string {
 	if f.Threshold.Op.HigherIsBetter() {
 		text = "below the threshold"
 	}
-	isShare := f.Uses != nil // a share is a single ratio of demand to capacity, not a value per round
-	if len(f.Readings) > 1 && !isShare {
+	hasValuePerRound := !f.Metric().Is(metrics.Derived)
+	if len(f.Readings) > 1 && hasValuePerRound {
 		text += fmt.Sprintf(" in %d of %d rounds", len(f.Missed), len(f.Readings))
 	}
 	return text

@@ -73,6 +73,13 @@ func (v Volume) Devices() (names []string) {
 	return names
 }
 
+// LimitsWriteback reports whether the volume's device, or one below it, is known to keep reads from waiting behind a
+// whole burst of writeback.
+func (v Volume) LimitsWriteback() bool {
+	limits := func(l Layer) bool { return l.Details != nil && l.Details.limitsWriteback() }
+	return v.Device.limitsWriteback() || slices.ContainsFunc(v.Below, limits)
+}
+
 // FreeSpace returns the free space at the time of inspection.
 func (v Volume) FreeSpace() Free {
 	return Free{
@@ -106,10 +113,22 @@ type Device struct {
 	Scheduler string `json:"scheduler,omitempty"`
 	// QueueDepth is the size of the kernel's request queue.
 	QueueDepth int64 `json:"queue_depth,omitempty"`
+	// MaxRequest is the size of the largest request in that queue, in bytes.
+	MaxRequest int64 `json:"max_request_size,omitempty"`
+	// ThrottlesWriteback reports that the kernel limits the writeback in the queue while reads are slow (wbt_lat_usec).
+	ThrottlesWriteback bool `json:"throttles_writeback,omitempty"`
 	// LogicalBlock is the smallest write in bytes, and PhysicalBlock the smallest that needs no
 	// read-modify-write.
 	LogicalBlock  int64 `json:"logical_block_size,omitempty"`
 	PhysicalBlock int64 `json:"physical_block_size,omitempty"`
+}
+
+// limitsWriteback reports whether d throttles writeback, or has a queue that holds little of it.
+func (d Device) limitsWriteback() bool {
+	// Behind a burst on 125 MB/s, a block load took at most 1.1 s with this queue, and up to 4.5 s with 160 MiB.
+	const shortQueue = 32 << 20
+	queueBytes := d.QueueDepth * d.MaxRequest
+	return d.ThrottlesWriteback || queueBytes > 0 && queueBytes <= shortQueue
 }
 
 // Layer is a file system or device below the mounted file system.

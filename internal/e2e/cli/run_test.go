@@ -73,6 +73,7 @@ steps: [canary, fsync, write-iops, throughput, workload, failover]
 thresholds:
   - {fail: iops_share < 100%, why: publishers time out}
   - {fail: throughput_share < 1000%, why: publishers time out}
+  - {fail: writeback_wait < 1h}
   - {fail: backlog < 1h}
   - {fail: io_stall.max < 1h}
   - {fail: block_write.max < 1h}

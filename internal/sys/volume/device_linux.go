@@ -50,6 +50,8 @@ func addQueue(d *system.Device, dir string) {
 	d.WriteCache = linux.ReadString(filepath.Join(dir, "write_cache"))
 	d.Scheduler = selectedOption(linux.ReadString(filepath.Join(dir, "scheduler")))
 	d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
+	d.MaxRequest = readNumber(filepath.Join(dir, "max_sectors_kb")) << 10
+	d.ThrottlesWriteback = readNumber(filepath.Join(dir, "wbt_lat_usec")) > 0
 	d.LogicalBlock = readNumber(filepath.Join(dir, "logical_block_size"))
 	d.PhysicalBlock = readNumber(filepath.Join(dir, "physical_block_size"))
 }

@@ -85,6 +85,27 @@ func pass(stores []*Store, now time.Time) error {
 	return nil
 }
 
+// Flush starts the writeback of every block of the stores in dirs, as the kernel does under memory pressure. It
+// starts no more once ctx is done. It blocks while the volume's queue is full, and does nothing on a system other
+// than Linux.
+func Flush(ctx context.Context, dirs []string) error {
+	for _, dir := range dirs {
+		for _, path := range Blocks(dir) {
+			if ctx.Err() != nil {
+				return nil
+			}
+			err := withFile(path, volume.StartWriteback)
+			if errors.Is(err, volume.ErrNotSupported) {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // evictAfterWriteback waits for the writeback of f, since pages in flight cannot be evicted, and then evicts
 // f.
 func evictAfterWriteback(f *os.File) error {

@@ -51,6 +51,7 @@ func recording() results.Recording {
 		Tool: results.Tool{Name: results.ToolName, Version: "test"},
 		Volume: system.Volume{
 			Path: "/data", FileSystem: "ext4", Durability: system.Durability{State: system.DurabilityAssumed},
+			Device: system.Device{ThrottlesWriteback: true},
 		},
 	}
 }
@@ -93,7 +94,7 @@ func AddStep(run *results.Run, name string, rounds ...measure.Round) *results.St
 		step.Metrics = append(step.Metrics, metrics.IOPSShare)
 	}
 	if step.Measures(metrics.WriteThroughput) {
-		step.Metrics = append(step.Metrics, metrics.ThroughputShare)
+		step.Metrics = append(step.Metrics, metrics.ThroughputShare, metrics.WritebackWait)
 	}
 	slices.SortFunc(step.Metrics, func(a, b metrics.Metric) int { return a.Order() - b.Order() })
 	run.Steps = append(run.Steps, step)

@@ -35,6 +35,8 @@ type Config struct {
 	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
 	// puts load. It is from MinSampleBytes to MaxSampleBytes.
 	SampleBytes int64
+	// BesideLiveData leaves out the burst of writeback, which saturates the volume.
+	BesideLiveData bool
 }
 
 // Emulator runs a Config. A message takes this path through it:

@@ -48,6 +48,7 @@ func (e *Emulator) RunRound(
 
 	w.StartLoad(ctx)
 	w.startTimers(ctx)
+	go func() { w.failOn(w.writeBackAll(ctx)) }()
 	err := w.watchBacklog(ctx, meter)
 
 	end := time.Now()

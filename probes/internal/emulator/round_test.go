@@ -2,6 +2,7 @@ package emulator
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -24,5 +25,17 @@ func TestFinalBacklog(t *testing.T) {
 		if got := backlogSamples(tt.backlogs).final(); got != tt.want {
 			t.Errorf("%s: backlog = %v s, want %v s", name, got, tt.want)
 		}
+	}
+}
+
+func TestNoBurstBesideLiveData(t *testing.T) {
+	for besideLiveData, want := range map[bool]time.Duration{false: 10 * time.Second, true: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			w := workloadRound{Emulator: &Emulator{config: Config{BesideLiveData: besideLiveData}}, duration: 40 * time.Second}
+			start := time.Now()
+			if err := w.writeBackAll(t.Context()); err != nil || time.Since(start) != want {
+				t.Errorf("beside live data %v: waited %v for a burst (%v), want %v", besideLiveData, time.Since(start), err, want)
+			}
+		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/writeback"
 	"storebench/probes/internal/blocking"
 )
 
@@ -41,6 +42,28 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 			}
 		})
 	}
+}
+
+// burstTime limits the burst of writeback. It is long enough for the pause that makes clients time out.
+const burstTime = maxBacklog
+
+// writeBackAll waits for a quarter of the round, and then writes back the dirty blocks of all streams at once. That
+// is when streams pause longest, for a time that depends on the queue of the volume. On a server, memory pressure or a
+// sync by another program starts such a burst. It would saturate a volume with live data, so it is left out there.
+func (w *workloadRound) writeBackAll(ctx context.Context) error {
+	if w.config.BesideLiveData {
+		return nil
+	}
+	if blocking.Sleep(ctx, w.duration/4) != nil {
+		return nil // the round has ended
+	}
+	ctx, cancel := context.WithTimeout(ctx, burstTime)
+	defer cancel()
+	var dirs []string
+	for _, s := range w.streams {
+		dirs = append(dirs, s.store.Dir())
+	}
+	return writeback.Flush(ctx, dirs)
 }
 
 // startStoreTimers starts both timers of the store that has the given turn, counted from 0. It calls onSynced

@@ -41,7 +41,7 @@ Result: 400/s, measured for 3 s
 Reason: below the threshold in 3 of 3 rounds
 Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms; 4,000 write IOPS at 16 MB/s
 Impact: The workload requires this rate.
-Fix: use a volume with more IOPS or throughput, or lower the message rate
+Fix: use a volume with at least 611 IOPS and 6.69 MB/s, or lower the message rate or size
 ]]></failure>
 		</testcase>
 		<testcase name="fsync, p99 (warn level)" classname="storebench.small.fsync" time="3.000">

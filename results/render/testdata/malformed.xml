@@ -51,7 +51,7 @@ Result: 0/s, measured for 1 s
 Reason: below the threshold
 Cause: device: neither PSI nor block device statistics are available
 Impact: No impact.
-Fix: use a volume with more IOPS or throughput, or lower the message rate
+Fix: use a volume with at least 611 IOPS and 6.69 MB/s, or lower the message rate or size
 ]]></system-out>
 		</testcase>
 		<testcase name="state file size (warn level)" classname="storebench.small.odd" time="3.000">

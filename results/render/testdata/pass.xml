@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="storebench small" tests="11">
+<testsuites name="storebench small" tests="12">
 	<testsuite name="failover" tests="1" failures="0" errors="0" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
@@ -63,7 +63,7 @@
 			<system-out><![CDATA[observed 1.00 ms, threshold < 5000 ms]]></system-out>
 		</testcase>
 	</testsuite>
-	<testsuite name="throughput" tests="1" failures="0" errors="0" id="3" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="throughput" tests="2" failures="0" errors="0" id="3" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="PASS"></property>
@@ -74,7 +74,10 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="share of throughput" classname="storebench.small.throughput" time="3.000">
-			<system-out><![CDATA[observed 0.93%, threshold < 30%]]></system-out>
+			<system-out><![CDATA[observed 0.93%, threshold < 80%]]></system-out>
+		</testcase>
+		<testcase name="worst wait behind writeback" classname="storebench.small.throughput" time="3.000">
+			<system-out><![CDATA[observed 0.35 s, threshold < 4 s]]></system-out>
 		</testcase>
 	</testsuite>
 </testsuites>

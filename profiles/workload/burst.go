@@ -1,0 +1,62 @@
+package workload
+
+// This file models the I/O for which a stream can wait when the kernel writes many files back at once.
+
+import "time"
+
+const (
+	// writebackInterval is the default time between two passes of the kernel's writeback
+	// (vm.dirty_writeback_centisecs).
+	writebackInterval = 5 * time.Second
+	// maxBurst is the most bytes for which a stream waits on a device that limits its queue of writeback, and so
+	// serves reads and journal commits in between. The value is empirical; see docs/validation.md.
+	maxBurst = 200e6
+)
+
+// WritebackBurst returns the bytes of I/O for which publishes wait at worst: the writeback of all streams and their
+// Raft logs together, and then the load of one cold block. Such a burst follows the start of a load on all streams,
+// and occurs under memory pressure.
+//
+// limited specifies that the device limits its queue of writeback. Otherwise a read can wait for all dirty data.
+func (w Workload) WritebackBurst(limited bool) float64 {
+	block := float64(typicalBlock)
+	var writeback float64
+	for _, g := range w.Streams {
+		writeback += float64(g.Count) * w.Server.streamWriteback(g, limited)
+		if g.readsColdBlocks() {
+			block = max(block, g.coldBlockBytes())
+		}
+	}
+	if limited {
+		return min(maxBurst, writeback+block)
+	}
+	return writeback + block
+}
+
+// streamWriteback returns the bytes that one stream of g adds to a burst: its dirty blocks and its Raft log. If the
+// device limits the writeback, only the blocks of one pass count. The kernel writes whole files, so those are one
+// block and the blocks that were filled since the last pass.
+func (s Server) streamWriteback(g StreamGroup, limited bool) float64 {
+	streams := float64(g.Count)
+	dirtySeconds := s.DirtyAge(g).Seconds()
+	throughput := s.BlockThroughput(g) / streams
+	blocks := throughput * dirtySeconds
+	if limited {
+		onePass := float64(s.BlockSize(g)) + throughput*writebackInterval.Seconds()
+		blocks = min(blocks, onePass)
+	}
+	if !g.Replicated() {
+		return blocks
+	}
+	logThroughput := g.Rate / streams * float64(g.Size+entryOverhead)
+	return blocks + min(snapshotBytes, logThroughput*dirtySeconds)
+}
+
+// largestSync returns Demand.LargestSync.
+func (w Workload) largestSync() (largest float64) {
+	for _, g := range w.Streams {
+		dirty := w.Server.BlockThroughput(g) * w.Server.DirtyAge(g).Seconds()
+		largest = max(largest, dirty/float64(g.Count))
+	}
+	return largest
+}

@@ -1,0 +1,30 @@
+package capacity
+
+import (
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/evaluate"
+)
+
+// RequireFor returns what the workload of a run needs to pass the run's thresholds. It is like Require, but for
+// the queue of the run's volume, and with the demand that the run measured wherever that exceeds the formula's.
+func RequireFor(run *results.Run) Requirements {
+	s := newSizing(run.Workload, run.Thresholds)
+	s.burst = evaluate.WritebackBurst(run)
+	if measured := evaluate.DemandOf(&run.Recording); measured != nil {
+		s.demand.WriteIOPS = max(s.demand.WriteIOPS, measured.WriteIOPS)
+		s.demand.ReadIOPS = max(s.demand.ReadIOPS, measured.ReadIOPS)
+		s.demand.WriteThroughput = max(s.demand.WriteThroughput, measured.WriteThroughput)
+		s.demand.ReadThroughput = max(s.demand.ReadThroughput, measured.ReadThroughput)
+	}
+	return s.requirements()
+}
+
+// RequireWithLongQueue is like Require, but for a device that does not limit its queue of writeback.
+func RequireWithLongQueue(w workload.Workload, thresholds []profiles.Threshold) Requirements {
+	const limited = false
+	s := newSizing(w, thresholds)
+	s.burst = w.WritebackBurst(limited)
+	return s.requirements()
+}

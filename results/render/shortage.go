@@ -1,0 +1,132 @@
+package render
+
+// This file describes a volume that has too few IOPS or too little throughput, or whose fsyncs are too slow.
+
+import (
+	"fmt"
+	"strings"
+
+	"storebench/internal/metrics"
+	"storebench/internal/units"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/capacity"
+	"storebench/results/cause"
+	"storebench/results/evaluate"
+)
+
+// shortageEvidence returns the evidence for a finding about a shortage: what it compares, and how busy the device was
+// under the workload. The statistics of the finding itself are those of a saturation test, so they are left out.
+func (d description) shortageEvidence(run *results.Run) []string {
+	evidence := []string{d.describeComparison(run)}
+	if d.Metric() != metrics.IOPSShare && evaluate.IOPSLimitThroughput(&run.Recording) {
+		iops := evaluate.CapacityOf(&run.Recording, metrics.WriteIOPS).Value
+		evidence[0] += ", which its " + formatCount(iops) + " IOPS limit"
+	}
+	if stats := cause.Observe(run.Rounds.Readings(metrics.Backlog)); stats.Device != "" {
+		evidence = append(evidence, fmt.Sprintf("under the workload, %s was at %.0f%% utilization",
+			stats.Device, 100*stats.Busy))
+	}
+	return evidence
+}
+
+// describeComparison returns the demand and the capacity behind a finding about a shortage.
+func (d description) describeComparison(run *results.Run) string {
+	if d.Metric() == metrics.WritebackWait {
+		burst := evaluate.WritebackBurst(run)
+		return fmt.Sprintf("a stream can wait for %s of I/O, and the volume writes %s",
+			formatValue(burst, units.Bytes), formatValue(burst / *d.Value, units.BytesPerSecond))
+	}
+	var demand float64
+	for _, u := range d.Uses {
+		demand += u.Demand
+	}
+	delivered := demand / *d.Value // for this mix of reads and writes
+	if d.Metric() == metrics.IOPSShare {
+		return fmt.Sprintf("the workload needs %s IOPS, and the volume delivers %s",
+			formatCount(demand), formatCount(delivered))
+	}
+	return fmt.Sprintf("the workload writes and reads %s, and the volume delivers %s",
+		formatValue(demand, units.BytesPerSecond), formatValue(delivered, units.BytesPerSecond))
+}
+
+// hasLongQueue reports whether the streams of a run would wait much less if its device limited its queue of writeback.
+func hasLongQueue(run *results.Run) bool {
+	const limited = true
+	return evaluate.WritebackBurst(run) > capacity.Margin*run.Workload.WritebackBurst(limited)
+}
+
+// shorterQueueFix returns the fix for the pauses of a run that hasLongQueue.
+func shorterQueueFix(run *results.Run) string {
+	fix := "use a block device"
+	if run.Volume.OnBlockDevice() {
+		fix = "turn on the device's writeback throttling (wbt_lat_usec) or limit its queue to 32 MiB " +
+			"(nr_requests times max_sectors_kb)"
+	}
+	return fix + ", so that reads do not wait behind all dirty data; or use " + fasterVolume(run)
+}
+
+// describeRates returns a text such as "3,000 IOPS and 125 MB/s".
+func describeRates(r capacity.Requirements) string {
+	return formatCount(r.IOPS.Required) + " IOPS and " + formatValue(r.Throughput.Required, units.BytesPerSecond)
+}
+
+// scarceRates returns what the volume of a run has less of than is required: "IOPS", "throughput", both or nothing.
+// A throughput that the IOPS limit counts as a lack of IOPS.
+func scarceRates(run *results.Run, required capacity.Requirements) (scarce []string) {
+	lacks := func(m metrics.Metric, r capacity.Requirement) bool {
+		c := evaluate.CapacityOf(&run.Recording, m)
+		return c.Value > 0 && c.Value < r.Required
+	}
+	lacksThroughput := lacks(metrics.WriteThroughput, required.Throughput) ||
+		lacks(metrics.ReadThroughput, required.Throughput)
+	limitedByIOPS := evaluate.IOPSLimitThroughput(&run.Recording)
+	if lacks(metrics.WriteIOPS, required.IOPS) || lacksThroughput && limitedByIOPS {
+		scarce = append(scarce, "IOPS")
+	}
+	if lacksThroughput && !limitedByIOPS {
+		scarce = append(scarce, "throughput")
+	}
+	return scarce
+}
+
+// fasterVolume returns the volume to use instead of that of a run, with the IOPS and throughput that it needs.
+func fasterVolume(run *results.Run) string {
+	required := capacity.RequireFor(run)
+	scarce := scarceRates(run, required)
+	measured := func(m metrics.Metric) bool { return evaluate.CapacityOf(&run.Recording, m).Value > 0 }
+	switch {
+	case scarce != nil:
+		return fmt.Sprintf("a volume with more %s (at least %s)", strings.Join(scarce, " and "), describeRates(required))
+	case measured(metrics.WriteIOPS) && measured(metrics.WriteThroughput):
+		return "a volume with lower latency (this one has the required " + describeRates(required) + ")"
+	}
+	return "a volume with at least " + describeRates(required)
+}
+
+// fasterFsyncs returns the volume to use instead of that of a run, with the fsync latency that it needs.
+func fasterFsyncs(run *results.Run) string {
+	required := capacity.RequireFor(run)
+	latency := required.FsyncLatency.Required
+	median := run.Rounds.Readings(metrics.Fsync).Merged().Quantile(0.5)
+	fastEnough := median > 0 && median < latency
+	if latency == 0 || fastEnough {
+		return fasterVolume(run)
+	}
+	return fmt.Sprintf("a volume with lower fsync latency (a median of at most %s, and %s IOPS)",
+		formatValue(latency, units.Seconds), formatCount(required.IOPS.Required))
+}
+
+// shorterSyncFix returns the fix for a periodic sync that blocks WriteFullState for too long.
+func (d description) shorterSyncFix(run *results.Run) string {
+	const shortInterval = "10s"
+	fix := "spread the messages over more streams"
+	if run.Workload.Server.SyncInterval.Period() >= workload.WritebackAge {
+		fix += ", set sync_interval to " + shortInterval
+	}
+	required := capacity.SyncThroughput(run.Workload, d.Threshold.Value)
+	if required <= evaluate.CapacityOf(&run.Recording, metrics.WriteThroughput).Value {
+		return fix + ", or use " + fasterVolume(run)
+	}
+	return fix + ", or use a volume with " + formatValue(required, units.BytesPerSecond)
+}

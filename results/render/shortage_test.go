@@ -1,0 +1,71 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"storebench/internal/metrics"
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
+	"storebench/results"
+	"storebench/results/measure"
+	"storebench/results/system"
+)
+
+// shortRun returns a check of 4 streams with 31 MB/s. Its device was 98% busy in the saturation tests, and 41% under
+// the workload.
+func shortRun(t *testing.T, iops, throughput float64) *results.Run {
+	t.Helper()
+	run := runtest.Empty(t)
+	run.Volume.Device.Name = "vda"
+	run.Workload.Streams[0].Size = 30 << 10
+	run.Workload.Streams[0].Consumers[0].Count = 4
+	for _, threshold := range profiles.ForVolume(run.Workload) {
+		if threshold.Metric.Is(metrics.Derived) {
+			run.Thresholds = append(run.Thresholds, threshold)
+		}
+	}
+	runtest.AddScalar(run, metrics.WriteIOPS, iops)
+	runtest.AddScalar(run, metrics.WriteThroughput, throughput)
+	runtest.AddScalar(run, metrics.ReadThroughput, throughput)
+	runtest.AddDemand(run, runtest.Demand{IOPS: 150, Written: 31e6, Read: 31e6})
+	for i, round := range run.Rounds {
+		device := &measure.Device{Name: "vda", Busy: 0.98, WriteSeconds: 0.09}
+		if round.Step == "workload" {
+			device = &measure.Device{Name: "vda", Busy: 0.41}
+		}
+		run.Rounds[i].System.Device = device
+	}
+	return run
+}
+
+func TestShortageHasItsFigures(t *testing.T) {
+	longQueue := shortRun(t, 3000, 125e6)
+	longQueue.Volume.Device = system.Device{Name: "vda"}
+	for name, tt := range map[string]struct {
+		run        *results.Run
+		cause, fix string
+	}{
+		"throughput": {shortRun(t, 3000, 70e6), "the workload writes and reads 62 MB/s, and the volume delivers 70 MB/s;",
+			"more throughput (at least 564 IOPS and 132 MB/s)"},
+		"IOPS limit the throughput": {shortRun(t, 280, 70e6), "70 MB/s, which its 280 IOPS limit",
+			"more IOPS (at least 564 IOPS and 132 MB/s)"},
+		"IOPS": {shortRun(t, 150, 500e6), "the workload needs 268 IOPS, and the volume delivers 150;",
+			"more IOPS (at least 564 IOPS and 132 MB/s)"},
+		"long queue": {longQueue, "a stream can wait for 921 MiB of I/O, and the volume writes 125 MB/s",
+			"writeback throttling (wbt_lat_usec) … IOPS and 604 MB/s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := NewCheck(tt.run).explain()
+			checkContains(t, e.Cause, tt.cause, "under the workload, vda was at 41% utilization")
+			checkContains(t, e.Fix, strings.Split(tt.fix, " … ")...)
+			var verbose strings.Builder
+			if err := NewCheck(tt.run).Write(&verbose, "text", Options{Detail: Full}); err != nil {
+				t.Fatal(err)
+			}
+			if strings.Contains(verbose.String(), "98% utilization") {
+				t.Errorf("the report quotes a saturation test:\n%s", &verbose)
+			}
+		})
+	}
+}
