@@ -114,7 +114,8 @@ const retryLevel = 2
 // A single disturbance may then be the cause.
 func maybeDisturbed(check capacity.Trial) bool {
 	return check.Status != results.Pass && !slices.ContainsFunc(check.Resources, func(h evaluate.Headroom) bool {
-		return !h.IsTime() && h.Ratio < factorAt(retryLevel)
+		isMeasuredTime := h.IsTime() && h.Resource != metrics.WritebackWait
+		return !isMeasuredTime && h.Ratio < factorAt(retryLevel)
 	})
 }
 

@@ -39,7 +39,7 @@ func (w Workload) WritebackBurst(limited bool) float64 {
 func (s Server) streamWriteback(g StreamGroup, limited bool) float64 {
 	streams := float64(g.Count)
 	dirtySeconds := s.DirtyAge(g).Seconds()
-	throughput := s.BlockThroughput(g) / streams
+	throughput := s.dirtyThroughput(g) / streams
 	blocks := throughput * dirtySeconds
 	if limited {
 		onePass := float64(s.BlockSize(g)) + throughput*writebackInterval.Seconds()
@@ -52,10 +52,16 @@ func (s Server) streamWriteback(g StreamGroup, limited bool) float64 {
 	return blocks + min(snapshotBytes, logThroughput*dirtySeconds)
 }
 
+// dirtyThroughput returns the bytes per second of the blocks of g that wait for the writeback. An erase syncs the
+// block that it rewrites.
+func (s Server) dirtyThroughput(g StreamGroup) float64 {
+	return s.BlockThroughput(g) - s.eraseThroughput(g)
+}
+
 // largestSync returns Demand.LargestSync.
 func (w Workload) largestSync() (largest float64) {
 	for _, g := range w.Streams {
-		dirty := w.Server.BlockThroughput(g) * w.Server.DirtyAge(g).Seconds()
+		dirty := w.Server.dirtyThroughput(g) * w.Server.DirtyAge(g).Seconds()
 		largest = max(largest, dirty/float64(g.Count))
 	}
 	return largest

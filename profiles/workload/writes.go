@@ -163,10 +163,7 @@ const compactedShare = 0.75
 func (s Server) RewriteThroughput(g StreamGroup) float64 {
 	record := float64(g.RecordSize())
 	block := float64(s.BlockSize(g))
-	drained := g.drainedShare()
-	onePublish := min(float64(g.BatchSize())*record, block)
-	erasedBlock := drained*onePublish + (1-drained)*block/2
-	rewritten := s.OverwritingEraseRate(g) * max(record, erasedBlock)
+	rewritten := s.eraseThroughput(g)
 
 	size, _ := g.FullSize()                                   // known for a KV bucket
 	liveShare := min(1, float64(size)/float64(g.Count)/block) // a small bucket has less to copy
@@ -174,9 +171,19 @@ func (s Server) RewriteThroughput(g StreamGroup) float64 {
 		rewritten += g.overwriteRate() * record * compactedShare * liveShare
 	}
 	if g.Config.Compression == CompressionS2 {
-		rewritten += (1 - drained) * g.ByteRate()
+		rewritten += (1 - g.drainedShare()) * g.ByteRate()
 	}
 	return rewritten
+}
+
+// eraseThroughput returns the part of RewriteThroughput that erases cause.
+func (s Server) eraseThroughput(g StreamGroup) float64 {
+	record := float64(g.RecordSize())
+	block := float64(s.BlockSize(g))
+	drained := g.drainedShare()
+	onePublish := min(float64(g.BatchSize())*record, block)
+	erasedBlock := drained*onePublish + (1-drained)*block/2
+	return s.OverwritingEraseRate(g) * max(record, erasedBlock)
 }
 
 // OverwritingEraseRate returns the erases per second of g that overwrite their message, and so rewrite its block.

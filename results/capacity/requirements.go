@@ -392,7 +392,8 @@ func SyncThroughput(w workload.Workload, seconds float64) float64 {
 // syncThroughput is SyncThroughput without the margin. The stream is blocked during its sync, but the others go on.
 func (s sizing) syncThroughput(seconds float64) float64 {
 	const writtenAndRead = 2
-	own := writtenAndRead * s.demand.LargestSync / workload.WritebackAge.Seconds()
+	dirtyAge := min(workload.WritebackAge, s.workload.Server.SyncInterval.Period())
+	own := writtenAndRead * s.demand.LargestSync / dirtyAge.Seconds()
 	others := max(0, s.demand.WriteThroughput+s.demand.ReadThroughput-own)
 	return rateToFinish(others, s.demand.LargestSync)(seconds)
 }

@@ -128,6 +128,7 @@ const (
 	Hung             Reason = "hung"              // the canary did not record the write that hung
 	NoDemand         Reason = "no-demand"         // the metric is a share, and the workload did not run
 	Saturated        Reason = "saturated"         // the metric is the warm-up, and requests queue even after it
+	UnknownQueue     Reason = "unknown-queue"     // the wait behind writeback misses only if the device's queue is long
 )
 
 // The reasons of RuleFullLoad: why a part of the workload does not show how the whole would do.

@@ -235,6 +235,11 @@ func (c *check) compareWritebackWait() {
 	case writes.measured():
 		c.compareDerived(WritebackBurst(c.run)/writes.Value, writes.Readings)
 		c.applyCapacityCaveats(writes, c.Readings)
+		const limited = true
+		passesIfLimited := c.Threshold.Passes(c.run.Workload.WritebackBurst(limited) / writes.Value)
+		if c.Outcome == Failed && passesIfLimited && !c.run.Volume.QueueKnown() {
+			c.setInconclusive(UnknownQueue)
+		}
 	case c.run.StepOf(metrics.WriteThroughput).Skipped:
 		c.Outcome = Skipped
 	default:

@@ -15,7 +15,7 @@ import (
 	"storebench/results/system"
 )
 
-// The cells are those of docs/validation.md, and each name has what real servers did.
+// Most cells are those of docs/validation.md, and their names have what real servers did.
 func TestThroughputVerdicts(t *testing.T) {
 	throttled := system.Device{ThrottlesWriteback: true, QueueDepth: 128, MaxRequest: 1280 << 10}
 	longQueue := system.Device{QueueDepth: 128, MaxRequest: 1280 << 10}
@@ -26,6 +26,8 @@ func TestThroughputVerdicts(t *testing.T) {
 	buckets := streams(4, 3, 240, 16<<10)
 	buckets.Keys = 12_000
 	buckets.Config.MaxMsgsPerSubject = 1
+	erasing := streams(1, 1, 100, 1<<10)
+	erasing.EraseRate = 5
 
 	for name, tt := range map[string]struct {
 		group      workload.StreamGroup
@@ -37,7 +39,9 @@ func TestThroughputVerdicts(t *testing.T) {
 		"24 streams on 20 MB/s timed out":      {streams(24, 3, 200, 16<<10), throttled, 20e6, results.Fail},
 		"buckets on 17 MB/s timed out":         {buckets, throttled, 17e6, results.Fail},
 		"a long queue on 125 MB/s timed out":   {streams(4, 1, 238, 128<<10), longQueue, 125e6, results.Fail},
-		"an unknown device counts as that":     {streams(4, 1, 238, 128<<10), system.Device{}, 125e6, results.Fail},
+		"an unknown queue may be as long":      {streams(4, 1, 238, 128<<10), system.Device{}, 125e6, results.Inconclusive},
+		"no queue helps on 19 MB/s":            {streams(4, 3, 300, 16<<10), system.Device{}, 19e6, results.Fail},
+		"erases leave nothing dirty":           {erasing, longQueue, 125e6, results.Pass},
 		"4 streams on 30 MB/s took 1.5 s":      {streams(4, 3, 375, 16<<10), throttled, 30e6, results.Warn},
 		"27 streams on 64 MB/s took 2.2 s":     {streams(27, 3, 143, 16<<10), throttled, 64e6, results.Warn},
 		"32 streams on 125 MB/s took 1.3 s":    {streams(32, 3, 128, 128<<10), throttled, 125e6, results.Pass},

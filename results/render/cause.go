@@ -176,14 +176,17 @@ func (d description) lacksCapacity() bool {
 // slowVolumeFix names the property of the volume that must improve, and the value that it needs. It returns "" if
 // the metric does not show that.
 func (d description) slowVolumeFix(run *results.Run) string {
+	const fasterReadsFix = "use a volume with lower read latency or more read throughput"
 	w := run.Workload.Only(d.Subject)
 	m := d.Metric()
 	waitsForFsyncs := d.isFsyncBound(run) || m == metrics.StreamUtilization || m == metrics.BlockWrite && w.WaitsForFsync()
 	switch {
 	case d.stallsFastVolume(run):
 		return stallFix
-	case m == metrics.LastChecksum, m == metrics.Get:
-		return "use a volume with lower read latency or more read throughput"
+	case m == metrics.LastChecksum:
+		return fasterReadsFix
+	case m == metrics.Get:
+		return fasterReadsFix + "; the workload requires " + describeRates(capacity.RequireFor(run))
 	case m == metrics.WriteFullStateSync:
 		return d.shorterSyncFix(run)
 	case m == metrics.Election:

@@ -212,5 +212,5 @@ func TestSlowReadsGetAFixForReads(t *testing.T) {
 	round.System = slowDevice()
 	runtest.AddStep(run, "gets", round)
 	warnUnless(t, run, "get.max < 1s", "Gets are slow.")
-	checkContains(t, output(t, NewCheck(run), "text"), "Use a volume with lower read latency")
+	checkContains(t, output(t, NewCheck(run), "text"), "Use a volume with lower read latency or more read throughput")
 }

@@ -155,10 +155,10 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 	limitedByOneStream := use.Capacity.Metric == metrics.BlockLoad
 	if limitedByOneStream {
 		evidenceFormat = "the gets and KV puts of one stream need %s of cold blocks, and it loads %s"
-		// If the stream uses less than half of the volume's throughput, latency or the CPUs limit it, and
-		// more throughput alone would not help.
+		// If the stream uses less than half of the volume's throughput, or that is already as required, then latency
+		// or the CPUs limit the stream, and more throughput alone would not help.
 		volumeThroughput := evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value
-		if use.Capacity.Value < volumeThroughput/2 {
+		if use.Capacity.Value < volumeThroughput/2 || required.Throughput.Required <= volumeThroughput {
 			streamFactor := math.Ceil(2 * use.Share()) // so that each stream is at most half busy
 			fasterReads = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
 				streamFactor, throughput)

@@ -4,6 +4,7 @@ package render
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"storebench/internal/metrics"
@@ -53,17 +54,21 @@ func (d description) describeComparison(run *results.Run) string {
 // hasLongQueue reports whether the streams of a run would wait much less if its device limited its queue of writeback.
 func hasLongQueue(run *results.Run) bool {
 	const limited = true
-	return evaluate.WritebackBurst(run) > capacity.Margin*run.Workload.WritebackBurst(limited)
+	waitsLonger := evaluate.WritebackBurst(run) > capacity.Margin*run.Workload.WritebackBurst(limited)
+	return waitsLonger && run.Volume.QueueKnown()
 }
 
 // shorterQueueFix returns the fix for the pauses of a run that hasLongQueue.
 func shorterQueueFix(run *results.Run) string {
-	fix := "use a block device"
-	if run.Volume.OnBlockDevice() {
-		fix = "turn on the device's writeback throttling (wbt_lat_usec) or limit its queue to 32 MiB " +
-			"(nr_requests times max_sectors_kb)"
+	const fix = "turn on the device's writeback throttling (wbt_lat_usec) or limit its queue to 32 MiB " +
+		"(nr_requests times max_sectors_kb), so that reads do not wait behind all dirty data"
+	throttled := *run
+	throttled.Volume.Device.ThrottlesWriteback = true
+	stillMisses := slices.ContainsFunc(evaluate.Run(&throttled).Problems(), evaluate.Finding.AboutShortage)
+	if stillMisses {
+		return fix + ", and use " + fasterVolume(&throttled)
 	}
-	return fix + ", so that reads do not wait behind all dirty data; or use " + fasterVolume(run)
+	return fix + "; or use " + fasterVolume(run)
 }
 
 // describeRates returns a text such as "3,000 IOPS and 125 MB/s".
@@ -121,7 +126,8 @@ func fasterFsyncs(run *results.Run) string {
 func (d description) shorterSyncFix(run *results.Run) string {
 	const shortInterval = "10s"
 	fix := "spread the messages over more streams"
-	if run.Workload.Server.SyncInterval.Period() >= workload.WritebackAge {
+	server := run.Workload.Server
+	if !server.SyncAlways() && server.SyncInterval.Period() >= workload.WritebackAge {
 		fix += ", set sync_interval to " + shortInterval
 	}
 	required := capacity.SyncThroughput(run.Workload, d.Threshold.Value)

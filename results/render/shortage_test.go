@@ -7,7 +7,9 @@ import (
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
+	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/evaluate"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -40,8 +42,10 @@ func shortRun(t *testing.T, iops, throughput float64) *results.Run {
 }
 
 func TestShortageHasItsFigures(t *testing.T) {
-	longQueue := shortRun(t, 3000, 125e6)
-	longQueue.Volume.Device = system.Device{Name: "vda"}
+	withLongQueue := func(run *results.Run) *results.Run {
+		run.Volume.Device = system.Device{Name: "vda", QueueDepth: 128, MaxRequest: 1280 << 10}
+		return run
+	}
 	for name, tt := range map[string]struct {
 		run        *results.Run
 		cause, fix string
@@ -52,8 +56,10 @@ func TestShortageHasItsFigures(t *testing.T) {
 			"more IOPS (at least 564 IOPS and 132 MB/s)"},
 		"IOPS": {shortRun(t, 150, 500e6), "the workload needs 268 IOPS, and the volume delivers 150;",
 			"more IOPS (at least 564 IOPS and 132 MB/s)"},
-		"long queue": {longQueue, "a stream can wait for 921 MiB of I/O, and the volume writes 125 MB/s",
+		"long queue": {withLongQueue(shortRun(t, 3000, 125e6)), "a stream can wait for 921 MiB of I/O, and the volume writes 125 MB/s",
 			"writeback throttling (wbt_lat_usec) … IOPS and 604 MB/s"},
+		"long queue, and too slow without it": {withLongQueue(shortRun(t, 3000, 55e6)), "the volume writes 55 MB/s",
+			"(wbt_lat_usec) … and use a volume with more throughput (at least 564 IOPS and 132 MB/s)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := NewCheck(tt.run).explain()
@@ -67,5 +73,17 @@ func TestShortageHasItsFigures(t *testing.T) {
 				t.Errorf("the report quotes a saturation test:\n%s", &verbose)
 			}
 		})
+	}
+}
+
+func TestSyncFixKeepsSyncAlways(t *testing.T) {
+	for interval, want := range map[workload.SyncInterval]bool{0: true, workload.SyncAlways: false} {
+		run := shortRun(t, 3000, 125e6)
+		run.Workload.Server.SyncInterval = interval
+		threshold := runtest.Threshold(t, "write_full_state_sync.max < 5s", profiles.LevelFail)
+		fix := description{Finding: evaluate.Finding{Threshold: &threshold}}.shorterSyncFix(run)
+		if strings.Contains(fix, "set sync_interval") != want {
+			t.Errorf("sync_interval %v: %q", interval, fix)
+		}
 	}
 }

@@ -86,6 +86,8 @@ func thresholdReasons(run *results.Run, f evaluate.Finding) []string {
 		reason = within + fmt.Sprintf("measured in only %d of %.0f rounds", len(f.Readings), plannedRounds)
 	case f.Reason == evaluate.Saturated:
 		reason = "requests queue even with a warm cache, so the wait may be far longer"
+	case f.Reason == evaluate.UnknownQueue:
+		reason = "that is the wait behind a long queue, and the queue of this volume is unknown"
 	case f.Reason == evaluate.Hung:
 		reason = within + "the volume hung for longer than any completed write shows"
 	default:
@@ -175,6 +177,9 @@ func undecidedFix(run *results.Run, f evaluate.Finding) string {
 		return ""
 	case f.Reason == evaluate.Saturated:
 		return "fix the overload first"
+	case f.Reason == evaluate.UnknownQueue:
+		return "run the check where /sys/block shows the volume's device, use " + fasterVolume(run) +
+			", or relax the threshold if the block writes of a soak are fast"
 	case run.StoppedEarly && lacksData:
 		return "use --fail-fast=false"
 	case f.Reason == evaluate.NoDemand:

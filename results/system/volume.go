@@ -80,6 +80,12 @@ func (v Volume) LimitsWriteback() bool {
 	return v.Device.limitsWriteback() || slices.ContainsFunc(v.Below, limits)
 }
 
+// QueueKnown reports whether the size of a queue of the volume's devices is known.
+func (v Volume) QueueKnown() bool {
+	known := func(l Layer) bool { return l.Details != nil && l.Details.queueBytes() > 0 }
+	return v.Device.queueBytes() > 0 || slices.ContainsFunc(v.Below, known)
+}
+
 // FreeSpace returns the free space at the time of inspection.
 func (v Volume) FreeSpace() Free {
 	return Free{
@@ -127,9 +133,11 @@ type Device struct {
 func (d Device) limitsWriteback() bool {
 	// Behind a burst on 125 MB/s, a block load took at most 1.1 s with this queue, and up to 4.5 s with 160 MiB.
 	const shortQueue = 32 << 20
-	queueBytes := d.QueueDepth * d.MaxRequest
-	return d.ThrottlesWriteback || queueBytes > 0 && queueBytes <= shortQueue
+	return d.ThrottlesWriteback || d.queueBytes() > 0 && d.queueBytes() <= shortQueue
 }
+
+// queueBytes returns the most bytes that the queue of d holds, or 0 if that is unknown.
+func (d Device) queueBytes() int64 { return d.QueueDepth * d.MaxRequest }
 
 // Layer is a file system or device below the mounted file system.
 type Layer struct {

@@ -164,7 +164,7 @@ func (m *demandMeter) measurements() []measure.Measurement {
 	}
 	// Within the estimated range, the device shows how many fsyncs shared a commit, and how many writes the
 	// file system saved.
-	throughput := demand(metrics.DemandWriteThroughput, own.clampBytes(total.deviceBytes))
+	throughput := demand(metrics.DemandWriteThroughput, own.clampBytes(total.deviceBytes-m.writtenEarly(total)))
 	throughput.Series = m.series(func(c ioCounts) float64 { return c.deviceBytes })
 	iops := demand(metrics.DemandDeviceIOPS, own.clampWrites(total.deviceWrites))
 	iops.Series = m.series(func(c ioCounts) float64 { return c.deviceWrites })
@@ -293,14 +293,30 @@ func (m *demandMeter) rewritingBytes(total ioCounts, shortfall float64) float64 
 // deviceCountsOnlyUs reports whether the device has statistics, and wrote little more than this process can
 // have caused. That includes the prefilled messages that were still dirty at the start.
 func (m *demandMeter) deviceCountsOnlyUs(total ioCounts, own writeEstimate) bool {
-	var dirtyBytes float64
-	for _, s := range m.round.streams {
-		dirtyBytes += float64(s.steady.Dirty * s.RecordSize())
-	}
+	dirtyBytes := m.prefilledDirtyBytes()
 	writeLimit := foreignWriteFactor * (own.maxWrites + dirtyBytes/workload.RequestSize)
 	byteLimit := foreignWriteFactor * (own.maxBytes + dirtyBytes)
 	hasDeviceStats := total.deviceWrites > 0
 	return hasDeviceStats && total.deviceWrites <= writeLimit && total.deviceBytes <= byteLimit
+}
+
+// prefilledDirtyBytes returns the bytes of the prefilled messages that were not written back at the start.
+func (m *demandMeter) prefilledDirtyBytes() (bytes float64) {
+	for _, s := range m.round.streams {
+		bytes += float64(s.steady.Dirty * s.RecordSize())
+	}
+	return bytes
+}
+
+// writtenEarly returns the bytes that the round's burst of writeback has written, but which a steady load would still
+// have in the page cache at the end of the round.
+func (m *demandMeter) writtenEarly(total ioCounts) float64 {
+	sinceBurst := total.seconds - m.round.burstDelay().Seconds()
+	if m.round.config.BesideLiveData || sinceBurst < 0 {
+		return 0
+	}
+	dirtyAge := min(workload.WritebackAge, m.round.workload.Server.SyncInterval.Period())
+	return m.prefilledDirtyBytes() * max(0, 1-sinceBurst/dirtyAge.Seconds())
 }
 
 // sequentialReadBytes returns the bytes that retention and consumers read from the volume. They load whole

@@ -47,14 +47,17 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 // burstTime limits the burst of writeback. It is long enough for the pause that makes clients time out.
 const burstTime = maxBacklog
 
-// writeBackAll waits for a quarter of the round, and then writes back the dirty blocks of all streams at once. That
+// burstDelay returns the time from the start of the round until its burst of writeback.
+func (w *workloadRound) burstDelay() time.Duration { return w.duration / 4 }
+
+// writeBackAll waits for burstDelay, and then writes back the dirty blocks of all streams at once. That
 // is when streams pause longest, for a time that depends on the queue of the volume. On a server, memory pressure or a
 // sync by another program starts such a burst. It would saturate a volume with live data, so it is left out there.
 func (w *workloadRound) writeBackAll(ctx context.Context) error {
 	if w.config.BesideLiveData {
 		return nil
 	}
-	if blocking.Sleep(ctx, w.duration/4) != nil {
+	if blocking.Sleep(ctx, w.burstDelay()) != nil {
 		return nil // the round has ended
 	}
 	ctx, cancel := context.WithTimeout(ctx, burstTime)
