@@ -32,12 +32,12 @@ thresholds:
     why: The volume has too little spare throughput, so requests queue and time out, and a replica cannot catch up.
     source: >-
       With random reads, real requests timed out in every run from 89%, and took up to 4.9 s at 81%. Without them,
-      R1 streams on 125 MB/s still acked within 1 s at 90%, but a replica took over a minute to rejoin at 65%.
+      R1 streams on 125 MB/s still acked within 1 s at 90%, but a replica took a minute to rejoin at 65%.
   - fail: writeback_wait < 4s
     why: Streams wait behind bursts of writeback, so acks take seconds and publishers time out.
     source: >-
-      Real publishes timed out only where this model gave over 5 s, on volumes of at most 20 MB/s. Real acks took up
-      to 1.25 times as long as it gave.
+      Real publishes timed out only where this model gives over 5 s: on volumes of at most 20 MB/s, and on 125 MB/s
+      behind a long queue without writeback throttling.
   - fail: io_stall.max < 2s
     why: Every stream and Raft log on the volume stalls, so publishers time out and leaders are lost.
     source: >-
@@ -98,8 +98,8 @@ thresholds:
   - warn: throughput_share < 60%
     why: The volume is busy, so a burst of reads or the catch-up of a replica makes requests wait for seconds.
     source: >-
-      Up to 67%, real servers answered gets within 0.4 s (four loads, one run each). On 125 MB/s, publishes timed out
-      while a replica caught up at 65%, but not at 50%.
+      Up to 67%, real servers answered gets within 0.4 s (four loads, one run each). On 125 MB/s, a restarted replica
+      took 27 s to rejoin at 50%, and 60 to 72 s at 65%.
   - warn: writeback_wait < 2s
     why: When Linux writes many files back at once, publishers pause for seconds.
     source: >-

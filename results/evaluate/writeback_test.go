@@ -35,20 +35,20 @@ func TestThroughputVerdicts(t *testing.T) {
 		throughput float64
 		want       results.Status
 	}{
-		"4 streams on 19 MB/s timed out":       {streams(4, 3, 300, 16<<10), throttled, 19e6, results.Fail},
-		"24 streams on 20 MB/s timed out":      {streams(24, 3, 200, 16<<10), throttled, 20e6, results.Fail},
-		"buckets on 17 MB/s timed out":         {buckets, throttled, 17e6, results.Fail},
-		"a long queue on 125 MB/s timed out":   {streams(4, 1, 238, 128<<10), longQueue, 125e6, results.Fail},
-		"an unknown queue may be as long":      {streams(4, 1, 238, 128<<10), system.Device{}, 125e6, results.Inconclusive},
-		"no queue helps on 19 MB/s":            {streams(4, 3, 300, 16<<10), system.Device{}, 19e6, results.Fail},
-		"erases leave nothing dirty":           {erasing, longQueue, 125e6, results.Pass},
-		"4 streams on 30 MB/s took 1.5 s":      {streams(4, 3, 375, 16<<10), throttled, 30e6, results.Warn},
-		"27 streams on 64 MB/s took 2.2 s":     {streams(27, 3, 143, 16<<10), throttled, 64e6, results.Warn},
-		"32 streams on 125 MB/s took 1.3 s":    {streams(32, 3, 128, 128<<10), throttled, 125e6, results.Pass},
-		"4 streams at 50% took 0.8 s":          {streams(4, 3, 59, 512<<10), throttled, 125e6, results.Pass},
-		"a short queue needs no throttling":    {streams(8, 1, 238, 128<<10), shortQueue, 125e6, results.Pass},
-		"a catch-up at 65% delayed publishers": {streams(4, 3, 77, 512<<10), throttled, 125e6, results.Warn},
-		"no volume sustains over 100%":         {streams(4, 1, 500, 128<<10), throttled, 125e6, results.Fail},
+		"4 streams on 19 MB/s timed out":     {streams(4, 3, 300, 16<<10), throttled, 19e6, results.Fail},
+		"24 streams on 20 MB/s timed out":    {streams(24, 3, 200, 16<<10), throttled, 20e6, results.Fail},
+		"buckets on 17 MB/s timed out":       {buckets, throttled, 17e6, results.Fail},
+		"a long queue on 125 MB/s timed out": {streams(4, 1, 238, 128<<10), longQueue, 125e6, results.Fail},
+		"an unknown queue may be as long":    {streams(4, 1, 238, 128<<10), system.Device{}, 125e6, results.Inconclusive},
+		"no queue helps on 19 MB/s":          {streams(4, 3, 300, 16<<10), system.Device{}, 19e6, results.Fail},
+		"erases leave nothing dirty":         {erasing, longQueue, 125e6, results.Pass},
+		"4 streams on 30 MB/s took 1.5 s":    {streams(4, 3, 375, 16<<10), throttled, 30e6, results.Warn},
+		"27 streams on 64 MB/s took 2.2 s":   {streams(27, 3, 143, 16<<10), throttled, 64e6, results.Warn},
+		"32 streams on 125 MB/s took 1.3 s":  {streams(32, 3, 128, 128<<10), throttled, 125e6, results.Pass},
+		"4 streams at 50% took 0.8 s":        {streams(4, 3, 59, 512<<10), throttled, 125e6, results.Pass},
+		"a short queue needs no throttling":  {streams(8, 1, 238, 128<<10), shortQueue, 125e6, results.Pass},
+		"a replica took a minute to rejoin":  {streams(4, 3, 77, 512<<10), throttled, 125e6, results.Warn},
+		"no volume sustains over 100%":       {streams(4, 1, 500, 128<<10), throttled, 125e6, results.Fail},
 	} {
 		run := runtest.Empty(t)
 		run.Volume.Device = tt.device
