@@ -198,9 +198,6 @@ func (r *fileRing) oldestFirst() (paths []string) {
 }
 
 // writeBatch writes and syncs the next count files, and returns the mean time for which each waited for the volume.
-//
-// The syncs start together once all data is written back, so that they share one journal commit. A commit for
-// each file would take a sixth of a volume that is limited by its IOPS.
 func (r *fileRing) writeBatch(count int) (_ time.Duration, err error) {
 	var files []*os.File
 	defer func() {
@@ -232,18 +229,25 @@ func (r *fileRing) writeBatch(count int) (_ time.Duration, err error) {
 		waited += time.Since(begin)
 	}
 	begin := time.Now()
+	err = syncTogether(files)
+	waited += time.Since(begin)
+	return waited / time.Duration(count), err
+}
+
+// syncTogether syncs files whose writeback has started. The syncs start together once all data is written back, so
+// that they share one journal commit. A commit for each file would take a sixth of a volume that is limited by its
+// IOPS.
+func syncTogether(files []*os.File) error {
 	for _, file := range files {
 		if err := ifSupported(volume.AwaitWriteback(file)); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	var syncs errgroup.Group
 	for _, file := range files {
 		syncs.Go(func() error { return volume.SyncData(file) })
 	}
-	err = syncs.Wait()
-	waited += time.Since(begin)
-	return waited / time.Duration(count), err
+	return syncs.Wait()
 }
 
 // fill writes the data of the next file.

@@ -13,43 +13,46 @@ const (
 	maxBurst = 200e6
 )
 
-// WritebackBurst returns the bytes of I/O for which publishes wait at worst: the writeback of all streams and their
-// Raft logs together, and then the load of one cold block. Such a burst follows the start of a load on all streams,
-// and occurs under memory pressure.
-//
-// limited specifies that the device limits its queue of writeback. Otherwise a read can wait for all dirty data.
-func (w Workload) WritebackBurst(limited bool) float64 {
+// WritebackBurst is the I/O for which publishes wait at worst: the writeback of all streams and their Raft logs
+// together, and then the load of one cold block. Such a burst follows the start of a load on all streams, and occurs
+// under memory pressure.
+type WritebackBurst struct {
+	// Limited is its size in bytes on a device that limits its queue of writeback.
+	Limited float64
+	// Unlimited is its size in bytes on any other device, where a read can wait for all dirty data.
+	Unlimited float64
+}
+
+// WritebackBurst returns the largest burst of w.
+func (w Workload) WritebackBurst() WritebackBurst {
 	block := float64(typicalBlock)
-	var writeback float64
+	var writeback WritebackBurst
 	for _, g := range w.Streams {
-		writeback += float64(g.Count) * w.Server.streamWriteback(g, limited)
+		stream := w.Server.streamWriteback(g)
+		writeback.Limited += float64(g.Count) * stream.Limited
+		writeback.Unlimited += float64(g.Count) * stream.Unlimited
 		if g.readsColdBlocks() {
 			block = max(block, g.coldBlockBytes())
 		}
 	}
-	if limited {
-		return min(maxBurst, writeback+block)
-	}
-	return writeback + block
+	return WritebackBurst{Limited: min(maxBurst, writeback.Limited+block), Unlimited: writeback.Unlimited + block}
 }
 
-// streamWriteback returns the bytes that one stream of g adds to a burst: its dirty blocks and its Raft log. If the
-// device limits the writeback, only the blocks of one pass count. The kernel writes whole files, so those are one
-// block and the blocks that were filled since the last pass.
-func (s Server) streamWriteback(g StreamGroup, limited bool) float64 {
+// streamWriteback returns what one stream of g adds to a burst: its dirty blocks and its Raft log. If the device
+// limits the writeback, only the blocks of one pass count. The kernel writes whole files, so those are one block and
+// the blocks that were filled since the last pass.
+func (s Server) streamWriteback(g StreamGroup) WritebackBurst {
 	streams := float64(g.Count)
 	dirtySeconds := s.DirtyAge(g).Seconds()
 	throughput := s.dirtyThroughput(g) / streams
-	blocks := throughput * dirtySeconds
-	if limited {
-		onePass := float64(s.BlockSize(g)) + throughput*writebackInterval.Seconds()
-		blocks = min(blocks, onePass)
+	dirtyBlocks := throughput * dirtySeconds
+	onePass := float64(s.BlockSize(g)) + throughput*writebackInterval.Seconds()
+	var log float64
+	if g.Replicated() {
+		logThroughput := g.Rate / streams * float64(g.Size+entryOverhead)
+		log = min(snapshotBytes, logThroughput*dirtySeconds)
 	}
-	if !g.Replicated() {
-		return blocks
-	}
-	logThroughput := g.Rate / streams * float64(g.Size+entryOverhead)
-	return blocks + min(snapshotBytes, logThroughput*dirtySeconds)
+	return WritebackBurst{Limited: min(dirtyBlocks, onePass) + log, Unlimited: dirtyBlocks + log}
 }
 
 // dirtyThroughput returns the bytes per second of the blocks of g that wait for the writeback. An erase syncs the

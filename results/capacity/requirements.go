@@ -145,13 +145,12 @@ type sizing struct {
 	workload   workload.Workload
 	thresholds []profiles.Threshold
 	demand     workload.Demand
-	burst      float64 // see workload.Workload.WritebackBurst
+	burst      float64 // bytes; see workload.WritebackBurst
 }
 
 // newSizing returns the sizing for a device that limits its queue of writeback.
 func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
-	const limited = true
-	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w), burst: w.WritebackBurst(limited)}
+	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w), burst: w.WritebackBurst().Limited}
 }
 
 // peakDemand returns the demand of w, with the cold reads of a lower rate if those are more. A small stream

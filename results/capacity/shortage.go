@@ -23,8 +23,7 @@ func RequireFor(run *results.Run) Requirements {
 
 // RequireWithLongQueue is like Require, but for a device that does not limit its queue of writeback.
 func RequireWithLongQueue(w workload.Workload, thresholds []profiles.Threshold) Requirements {
-	const limited = false
 	s := newSizing(w, thresholds)
-	s.burst = w.WritebackBurst(limited)
+	s.burst = w.WritebackBurst().Unlimited
 	return s.requirements()
 }

@@ -155,7 +155,15 @@ func ifMeasured(uses []Use) []Use {
 
 // WritebackBurst returns the bytes of I/O for which a stream can wait on the volume of a run.
 func WritebackBurst(run *results.Run) float64 {
-	return run.Workload.WritebackBurst(run.Volume.LimitsWriteback())
+	return burstOn(run, run.Workload)
+}
+
+// burstOn is like WritebackBurst, but for another workload.
+func burstOn(run *results.Run, w workload.Workload) float64 {
+	if run.Volume.LimitsWriteback() {
+		return w.WritebackBurst().Limited
+	}
+	return w.WritebackBurst().Unlimited
 }
 
 // IOPSLimitThroughput reports whether the volume's IOPS explain its write throughput: while that was measured, it

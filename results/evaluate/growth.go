@@ -97,10 +97,7 @@ func (g *growth) valueAt(f Finding, value float64) func(factor float64) float64 
 		}
 		return func(factor float64) float64 { return TotalShare(g.throughputUses(factor)) }
 	case metrics.WritebackWait:
-		limited := g.run.Volume.LimitsWriteback()
-		return func(factor float64) float64 {
-			return g.run.Workload.Scaled(factor).WritebackBurst(limited) / g.writes.Value
-		}
+		return func(factor float64) float64 { return burstOn(g.run, g.run.Workload.Scaled(factor)) / g.writes.Value }
 	case metrics.WarmupWait:
 		reads := *RandomReadsOf(g.run)
 		return func(factor float64) float64 { return g.randomReads(reads, factor).Warmup().MaxWait }

@@ -235,8 +235,7 @@ func (c *check) compareWritebackWait() {
 	case writes.measured():
 		c.compareDerived(WritebackBurst(c.run)/writes.Value, writes.Readings)
 		c.applyCapacityCaveats(writes, c.Readings)
-		const limited = true
-		passesIfLimited := c.Threshold.Passes(c.run.Workload.WritebackBurst(limited) / writes.Value)
+		passesIfLimited := c.Threshold.Passes(c.run.Workload.WritebackBurst().Limited / writes.Value)
 		if c.Outcome == Failed && passesIfLimited && !c.run.Volume.QueueKnown() {
 			c.setInconclusive(UnknownQueue)
 		}

@@ -53,8 +53,7 @@ func (d description) describeComparison(run *results.Run) string {
 
 // hasLongQueue reports whether the streams of a run would wait much less if its device limited its queue of writeback.
 func hasLongQueue(run *results.Run) bool {
-	const limited = true
-	waitsLonger := evaluate.WritebackBurst(run) > capacity.Margin*run.Workload.WritebackBurst(limited)
+	waitsLonger := evaluate.WritebackBurst(run) > capacity.Margin*run.Workload.WritebackBurst().Limited
 	return waitsLonger && run.Volume.QueueKnown()
 }
 

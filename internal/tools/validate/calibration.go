@@ -73,6 +73,12 @@ var calibrationCells = []cell{
 	shareCell("ext4", loopQueue, 125, 50, shape{streams: 4, consumers: 4, r1: true}).withoutWBT(),
 	shareCell("ext4", cloudQueue, 125, 50, shape{streams: 8, consumers: 8, r1: true}).withoutWBT(),
 
+	// Are the pauses those of a kernel with default settings? These loads are light enough for an emulated machine.
+	{volume: cellVolume("ext4", loopQueue, "bandwidth 12MB/s"), shape: lightShape(4)},
+	{volume: cellVolume("xfs", loopQueue, "bandwidth 16MB/s"), shape: lightShape(4)},
+	{volume: cellVolume("ext4", loopQueue, "bandwidth 12MB/s"), shape: lightShape(19)},
+	{volume: cellVolume("ext4", loopQueue, "bandwidth 48MB/s"), shape: lightShape(19)},
+
 	// Do the cells of the first blind test that timed out still fail, and its false FAIL no longer?
 	{volume: cellVolume("btrfs", loopQueue, "bandwidth 9MB/s"), shape: shape{streams: 6, consumers: 6, rate: 115, size: 32 << 10}},
 	{volume: cellVolume("ext4", cloudQueue, "bandwidth 12MB/s"), shape: shape{streams: 19, consumers: 19, rate: 175, size: 16 << 10}},
@@ -112,6 +118,11 @@ func shareCell(fs string, queue bool, throughput, percent int, s shape) cell {
 func (c cell) withoutWBT() cell {
 	c.volume.noWBT = true
 	return c
+}
+
+// lightShape returns streams with one replica, no consumers and 2.6 MB/s of messages.
+func lightShape(streams int) shape {
+	return shape{streams: streams, rate: 20, size: 128 << 10, r1: true}
 }
 
 // syncedShape returns replicated streams with sync always.
