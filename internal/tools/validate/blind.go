@@ -43,7 +43,7 @@ type cellResult struct {
 }
 
 func newCellsCmd(r *runner) *cobra.Command {
-	const short = "Compare check with real clusters on 20 random cells (root and fio; 9 min per case)"
+	const short = "Compare check with real clusters on 23 random cells (root and fio; 9 min per case)"
 	b := &blindTest{runner: r}
 	cmd := r.command("cells", short, b.cases)
 	runCases := cmd.RunE

@@ -2,8 +2,8 @@
 
 package main
 
-// This file draws the cells of the blind test. The loads are light enough for three servers on two CPUs, and the
-// limits of the volume place each cell near a threshold.
+// This file draws the cells of the blind test. The loads are light enough for three servers on two CPUs. The rate or
+// the limits of the volume place each cell near a threshold.
 
 import (
 	"fmt"
@@ -29,6 +29,8 @@ var (
 	insideWarn = aim{"just inside WARN", profiles.LevelFail, 0.8, 0.95}
 	beyondFail = aim{"just beyond FAIL", profiles.LevelFail, 1.1, 1.4}
 	overloaded = aim{"timeouts", profiles.LevelFail, 2.2, 3.5}
+	// saturated is the most that two CPUs can load a cloud volume.
+	saturated = aim{"timeouts", profiles.LevelFail, 1.6, 1.9}
 )
 
 // slot is a place in the blind test. A void cell is replaced by another draw of the same slot.
@@ -40,10 +42,21 @@ type slot struct {
 }
 
 var slots = []slot{
-	{insidePass, (*drawing).fewStreams, (*drawing).limitThroughput},
-	{insidePass, (*drawing).tensOfStreams, (*drawing).limitThroughput},
-	{insidePass, (*drawing).objects, (*drawing).limitThroughput},
-	{insidePass, (*drawing).buckets, (*drawing).limitThroughput},
+	// Throughput, on volumes of 125 MB/s or more.
+	{insidePass, (*drawing).fewReplicas, (*drawing).fillThroughput},
+	{insidePass, (*drawing).tensOfReplicas, (*drawing).fillThroughput},
+	{insidePass, (*drawing).objects, (*drawing).fillThroughput},
+	{insidePass, (*drawing).buckets, (*drawing).fillThroughput},
+	{insidePass, (*drawing).tensOfReplicas, (*drawing).fillQueue},
+	{insideWarn, (*drawing).tensOfStreams, (*drawing).fillThroughput},
+	{insideWarn, (*drawing).fewReplicas, (*drawing).fillQueue},
+	{beyondFail, (*drawing).tensOfStreams, (*drawing).fillThroughput},
+	{overloaded, (*drawing).fewStreams, (*drawing).fillQueue},
+	{overloaded, (*drawing).tensOfStreams, (*drawing).fillQueue},
+	{overloaded, (*drawing).objects, (*drawing).fillQueue},
+	{saturated, (*drawing).fewStreams, (*drawing).fillThroughput},
+
+	// IOPS and fsyncs.
 	{insidePass, (*drawing).busyConsumers, (*drawing).limitIOPS},
 	{insidePass, (*drawing).queues, (*drawing).limitIOPS},
 	{insidePass, (*drawing).singleServer, (*drawing).limitIOPS},
@@ -51,13 +64,8 @@ var slots = []slot{
 	{insidePass, (*drawing).quietConsumers, (*drawing).limitElection},
 	{insidePass, (*drawing).syncedStream, (*drawing).limitSerialFsyncs},
 	{insidePass, (*drawing).syncedReplicas, (*drawing).limitSharedFsyncs},
-	{insideWarn, (*drawing).tensOfStreams, (*drawing).limitThroughput},
 	{insideWarn, (*drawing).quietConsumers, (*drawing).limitElection},
-	{beyondFail, (*drawing).fewStreams, (*drawing).limitThroughput},
 	{beyondFail, (*drawing).queues, (*drawing).limitIOPS},
-	{overloaded, (*drawing).fewStreams, (*drawing).limitThroughput},
-	{overloaded, (*drawing).tensOfStreams, (*drawing).limitThroughput},
-	{overloaded, (*drawing).objects, (*drawing).limitThroughput},
 	{overloaded, (*drawing).syncedStream, (*drawing).limitSerialFsyncs},
 	{overloaded, (*drawing).syncedReplicas, (*drawing).limitSharedFsyncs},
 }
@@ -91,28 +99,34 @@ func (d *drawing) size(smallest units.Size, doublings int) units.Size {
 	return smallest << d.between(0, doublings)
 }
 
+// largeMessages returns replicated streams with one consumer each. Large messages save CPU time.
+func (d *drawing) largeMessages(fewest, most int) shape {
+	streams := d.between(fewest, most)
+	return shape{streams: streams, consumers: streams, size: d.size(256<<10, 1)}
+}
+
+func (d *drawing) fewReplicas() shape { return d.largeMessages(3, 8) }
+
+func (d *drawing) tensOfReplicas() shape { return d.largeMessages(10, 32) }
+
 func (d *drawing) fewStreams() shape {
-	s := shape{streams: d.between(1, 6), size: d.size(16<<10, 3)}
-	s.consumers = s.streams
-	s.rate = d.between(3.5e6, 5e6) / int(s.size)
+	s := d.fewReplicas()
+	s.r1 = true
 	return s
 }
 
 func (d *drawing) tensOfStreams() shape {
-	s := shape{streams: d.between(10, 40), size: d.size(16<<10, 1)}
-	s.consumers = s.streams
-	s.rate = d.between(2e6, 3e6) / int(s.size)
+	s := d.tensOfReplicas()
+	s.r1 = true
 	return s
 }
 
 func (d *drawing) objects() shape {
-	return shape{streams: d.between(2, 4), consumers: 2, rate: d.between(14, 24), size: 512 << 10, r1: true, encrypted: true}
+	return shape{streams: d.between(4, 12), consumers: 2, size: 512 << 10, r1: true, encrypted: true}
 }
 
 func (d *drawing) buckets() shape {
-	s := shape{kind: workload.KindKV, streams: d.between(2, 5), keys: 100 * d.between(20, 40), size: d.size(16<<10, 1)}
-	s.rate = d.between(3e6, 4e6) / int(s.size)
-	return s
+	return shape{kind: workload.KindKV, streams: d.between(4, 8), keys: 100 * d.between(40, 80), size: 128 << 10, r1: true}
 }
 
 func (d *drawing) busyConsumers() shape {
@@ -186,17 +200,51 @@ func (s shape) throughput() float64 {
 	return demand.WriteThroughput + demand.ReadThroughput
 }
 
-// setThroughput sets the lowest rate at which s reaches a throughput, in bytes per second.
-func (s *shape) setThroughput(throughput float64) {
+// longQueueBurst returns the bytes for which the model expects s to wait on a long queue without writeback throttling.
+func (s shape) longQueueBurst() float64 { return s.workload().WritebackBurst().Unlimited }
+
+// maxRate limits setRate, in msg/s. The figures of a small store stop growing with the rate.
+const maxRate = 2000
+
+// setRate sets the lowest rate at which a figure of s reaches a target, or maxRate.
+func (s *shape) setRate(figure func(shape) float64, target float64) {
 	s.rate = 1
-	for s.throughput() < throughput {
+	for figure(*s) < target && s.rate < maxRate {
 		s.rate++
 	}
 }
 
-func (d *drawing) limitThroughput(s shape) cell {
-	share := d.multiple() * d.bound(metrics.ThroughputShare)
-	return d.cell(s, fmt.Sprintf("bandwidth %.0fMB/s", s.throughput()/share/1e6))
+// fitsCPUs reports whether two CPUs can run s with time to spare.
+func (s shape) fitsCPUs() bool {
+	const maxCopiedBytes = 60e6 // per second; a load of 62 MB/s with one replica kept the CPUs 54% busy
+	copies := s.workload().Streams[0].Replicas
+	return float64(copies*s.rate)*float64(s.size) <= maxCopiedBytes
+}
+
+// fill draws the throughput of a volume like gp3, and sets the rate at which a figure of s reaches a multiple of that
+// throughput. It lowers the throughput, down to 125 MB/s, while the load is too heavy for the CPUs.
+func (d *drawing) fill(s shape, figure func(shape) float64, multiple float64) cell {
+	const least, most, step = 125, 250, 25 // MB/s
+	throughput := step * d.between(least/step, most/step)
+	for {
+		s.setRate(figure, multiple*float64(throughput)*1e6)
+		if throughput == least || s.fitsCPUs() {
+			return d.cell(s, gp3With(throughput)...)
+		}
+		throughput -= step
+	}
+}
+
+// fillThroughput aims by the share of throughput, on a device that throttles writeback.
+func (d *drawing) fillThroughput(s shape) cell {
+	return d.fill(s, shape.throughput, d.multiple()*d.bound(metrics.ThroughputShare))
+}
+
+// fillQueue aims by the wait behind writeback, on a long queue without writeback throttling.
+func (d *drawing) fillQueue(s shape) cell {
+	c := d.fill(s, shape.longQueueBurst, d.multiple()*d.bound(metrics.WritebackWait))
+	c.volume.shortQueue = false
+	return c.withoutWBT()
 }
 
 // limitIOPS uses ext4, because only there does each write of a consumer's state reach the disk.

@@ -32,6 +32,7 @@ func TestDrawCells(t *testing.T) {
 		}
 		for _, kind := range []string{
 			"ext4", "xfs", "btrfs", ": 1 ×", "200 ×", "300 consumers", "128B", "512KiB", "R1", "workqueue", "kv", "encrypted", "sync always",
+			"no writeback throttling",
 		} {
 			if !strings.Contains(names, kind) {
 				t.Errorf("seed %d: no cell has %q", seed, kind)
@@ -44,6 +45,9 @@ func checkCell(t *testing.T, c cell) {
 	t.Helper()
 	if _, err := faultfs.ParseFaults(c.volume.faults...); err != nil {
 		t.Errorf("%s: %v", c, err)
+	}
+	if c.shape.rate >= maxRate {
+		t.Errorf("%s does not reach its aim", c)
 	}
 	text, err := c.shape.yaml()
 	if err != nil {

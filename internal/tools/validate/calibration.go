@@ -60,6 +60,7 @@ var calibrationCells = []cell{
 	shareCell("ext4", loopQueue, 125, 70, shape{streams: 32, consumers: 32, r1: true}),
 	shareCell("xfs", loopQueue, 125, 70, shape{streams: 32, consumers: 32, r1: true}),
 	shareCell("ext4", loopQueue, 125, 90, shape{streams: 8, consumers: 8, r1: true}),
+	shareCell("ext4", cloudQueue, 125, 135, shape{streams: 6, consumers: 6, size: 512 << 10, r1: true}),
 	shareCell("ext4", loopQueue, 125, 45, shape{kind: workload.KindKV, streams: 4, keys: 4000, r1: true}),
 	shareCell("ext4", loopQueue, 250, 50, shape{streams: 32, consumers: 32, r1: true}),
 	shareCell("ext4", loopQueue, 125, 35, shape{streams: 1, consumers: 1}),
@@ -110,7 +111,7 @@ var calibrationCells = []cell{
 // is in MB/s. The messages are large, to save CPU time.
 func shareCell(fs string, queue bool, throughput, percent int, s shape) cell {
 	s.size = cmp.Or(s.size, 128<<10)
-	s.setThroughput(float64(throughput) * 1e6 * float64(percent) / 100)
+	s.setRate(shape.throughput, float64(throughput)*1e6*float64(percent)/100)
 	return cell{volume: cellVolume(fs, queue, gp3With(throughput)...), shape: s}
 }
 

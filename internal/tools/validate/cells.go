@@ -74,7 +74,8 @@ func (s shape) workload() workload.Workload {
 	case s.kind == workload.KindKV:
 		g.Config.MaxMsgsPerSubject = 1
 	case s.encrypted: // the real streams have a limit, which gives encrypted ones larger blocks
-		const storedBytes = 1 << 30
+		const leastBytes, leastSeconds = 1 << 30, 60
+		storedBytes := max(leastBytes, leastSeconds*s.rate*int(s.size))
 		g.Config.MaxMsgs = storedBytes / s.streams / int(g.RecordSize())
 	}
 	w := workload.Workload{Streams: []workload.StreamGroup{g}}
