@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 10
+version: 11
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -58,11 +58,12 @@ thresholds:
     source: >-
       At 90%, a real server completed only 164 and 169 of 170 erasing deletes per second (two runs). Plain publishes
       with sync always still kept up at 88% (one run).
-  - fail: write_full_state_sync.max < 5s
+  - fail: write_full_state_sync.max < 4s
     why: Whenever a stream's sync and its state write coincide, its publishers time out.
     source: >-
-      Clients time out after 5 s. Both timers fire about every 2 minutes, so with a sync of 5 s they meet about once
-      an hour. This was a mechanism of the slow-storage outage.
+      Both timers fire about every 2 minutes, so with a sync of 5 s they meet about once an hour. Real servers that
+      wrote their state every second timed out in 5 of 5 runs from 4.3 s. This was a mechanism of the slow-storage
+      outage.
   - fail: fsync.p50 < 150ms
     when: replicated
     why: Leader transfers time out, and streams reject messages until they have a new leader.

@@ -80,7 +80,7 @@ func TestSyncFixKeepsSyncAlways(t *testing.T) {
 	for interval, want := range map[workload.SyncInterval]bool{0: true, workload.SyncAlways: false} {
 		run := shortRun(t, 3000, 125e6)
 		run.Workload.Server.SyncInterval = interval
-		threshold := runtest.Threshold(t, "write_full_state_sync.max < 5s", profiles.LevelFail)
+		threshold := runtest.Threshold(t, "write_full_state_sync.max < 4s", profiles.LevelFail)
 		fix := description{Finding: evaluate.Finding{Threshold: &threshold}}.shorterSyncFix(run)
 		if strings.Contains(fix, "set sync_interval") != want {
 			t.Errorf("sync_interval %v: %q", interval, fix)

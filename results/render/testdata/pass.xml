@@ -60,7 +60,7 @@
 			<system-out><![CDATA[observed 1.00 ms, threshold < 2500 ms]]></system-out>
 		</testcase>
 		<testcase name="WriteFullState during sync, max" classname="storebench.small.rest" time="24.000">
-			<system-out><![CDATA[observed 1.00 ms, threshold < 5000 ms]]></system-out>
+			<system-out><![CDATA[observed 1.00 ms, threshold < 4000 ms]]></system-out>
 		</testcase>
 	</testsuite>
 	<testsuite name="throughput" tests="2" failures="0" errors="0" id="3" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
