@@ -153,7 +153,8 @@ func TestRequirementsNameWhatDecides(t *testing.T) {
 	}{
 		{"idle", func(g *group) { g.Rate, g.Consumers = 1, nil }, throughputOf, capacity.ForBlockLoad},
 		{"many idle streams", func(g *group) { g.Rate, g.Count = 1, 10_000 }, iopsOf, capacity.ForElection},
-		{"large messages", func(g *group) { g.Size = 64 << 10 }, throughputOf, capacity.ForSteadyLoad},
+		{"large messages", func(g *group) { g.Size, g.Count = 64<<10, 16 }, throughputOf, capacity.ForSteadyLoad},
+		{"one busy stream", func(g *group) { g.Size, g.Count = 64<<10, 1 }, throughputOf, capacity.ForPeriodicSync},
 	} {
 		w := runtest.Workload()
 		tt.change(&w.Streams[0])
