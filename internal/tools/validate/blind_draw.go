@@ -29,7 +29,7 @@ var (
 	insideWarn = aim{"just inside WARN", profiles.LevelFail, 0.8, 0.95}
 	beyondFail = aim{"just beyond FAIL", profiles.LevelFail, 1.1, 1.4}
 	overloaded = aim{"timeouts", profiles.LevelFail, 2.2, 3.5}
-	// saturated is the most that two CPUs can load a cloud volume.
+	// saturated replaces overloaded for the share of a cloud volume, where that would be too much load for two CPUs.
 	saturated = aim{"timeouts", profiles.LevelFail, 1.6, 1.9}
 )
 
