@@ -367,8 +367,8 @@ func (s sizing) sequentialLoad() float64 {
 // randomReadsNeed returns the need of the stream with the most random reads, which loads one block at a time and so
 // cannot keep the volume busy. load is the bytes per second of the whole workload.
 func (s sizing) randomReadsNeed(load float64) Need {
-	// On volumes with just enough IOPS for their throughput, a stream reached 63% to 72% of it. Margin covers the rest.
-	const efficiency = 0.8
+	// On volumes with just enough IOPS for their throughput, a stream reached 60% to 72% of it.
+	const efficiency = 0.6
 	var busiest float64
 	for i, reads := range s.workload.RandomReads() {
 		busiest = max(busiest, reads.Throughput()/float64(s.workload.Streams[i].Count))

@@ -198,3 +198,20 @@ func TestSmallWorkload(t *testing.T) {
 		t.Errorf("got %+v, want at most 60 IOPS and 12 MB/s, and an unknown size", r)
 	}
 }
+
+// On a volume with 126 MB/s and just enough IOPS for that, the stream of this bucket loaded its blocks at 75.3 MB/s.
+func TestRequiredThroughputAllowsForSerialLoads(t *testing.T) {
+	const reached, warningShare = 75.3 / 126, 0.6
+	g := workload.StreamGroup{Name: "bucket"}
+	g.SetKind(workload.KindKV)
+	g.Count, g.Replicas, g.Keys, g.Size, g.Rate = 1, 3, 300_000, 3100, 15
+	g.Consumers = nil
+	w := workload.Workload{Streams: []workload.StreamGroup{g}}
+	w.Server.Memory = 512 << 20
+
+	required := capacity.Require(w, thresholdsFor(t, w)).Throughput
+	share := w.Demand().RandomReads / (reached * required.Required)
+	if required.DecidedBy != capacity.ForRandomReads || share >= warningShare {
+		t.Errorf("the loads take %.0f%% of what one stream gets from %+v", 100*share, required)
+	}
+}
