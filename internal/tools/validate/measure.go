@@ -17,7 +17,7 @@ import (
 
 // measure runs storebench with args and returns its result file. A wrapper is a command
 // that executes storebench, such as strace. The exit code is the verdict's, so it is an
-// error only if there is no result file.
+// error only if there is no result file, or if ctx ended the run.
 func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ...string) (results.File, error) {
 	storebench, err := r.storebenchPath(ctx)
 	if err != nil {
@@ -30,6 +30,9 @@ func (r *runner) measure(ctx context.Context, t trial, wrapper []string, args ..
 	cmd := command(ctx, slices.Concat(wrapper, []string{storebench}, args, []string{"-o", "json=" + path})...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.dir) // keeps the run out of the user's history
 	_, runErr := output(cmd)
+	if ctx.Err() != nil {
+		return results.File{}, ctx.Err()
+	}
 	run, err := readResult(path)
 	if err != nil {
 		return results.File{}, errors.Join(runErr, err)
