@@ -114,3 +114,36 @@ func TestRecordedChecks(t *testing.T) {
 		}
 	}
 }
+
+// TestRecordedCells applies the current thresholds to the checks of cells on which real clusters ran. Each comment is
+// the outcome of that cluster; see docs/validation.md#throughput.
+func TestRecordedCells(t *testing.T) {
+	const dir = "../testdata/corpus/cells"
+	want := map[string]results.Status{
+		"long-queue":    fail, // publishes timed out
+		"periodic-sync": fail, // publishes timed out when the state was written during the sync
+		"blind-01":      warn, // kept PASS
+		"blind-02":      pass, // kept PASS
+		"blind-03":      warn, // kept PASS
+		"blind-04":      warn, // kept WARN
+		"blind-05":      pass, // kept PASS
+		"blind-06":      warn, // kept PASS
+		"blind-08":      fail, // publishes timed out
+		"blind-09":      fail, // publishes timed out
+	}
+	files, _ := filepath.Glob(dir + "/*.zst")
+	if len(files) != len(want) {
+		t.Errorf("%d files for %d cells", len(files), len(want))
+	}
+	for name, status := range want {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run := runtest.Read(t, filepath.Join(dir, name+".json.zst"))
+			run.Thresholds = profiles.ForVolume(run.Workload)
+			got := Run(run)
+			if got.Status != status {
+				t.Errorf("%v with the problems %v, want %v", got.Status, got.Problems(), status)
+			}
+		})
+	}
+}
