@@ -59,7 +59,7 @@ func TestRandomReadVerdicts(t *testing.T) {
 		"half of the throughput": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 25), results.Pass,
 			"with uniform access to 1.5 GiB, 70% of the overwrites read a block of 4.0 MiB"},
 		"too many puts": {gp3Volume(), bucketRequest(t, "1GiB", 200_000, 60), results.Fail,
-			"Give each server 5.0 GiB of memory, or use a volume with 1,740 IOPS and 456 MB/s. This assumes uniform " +
+			"Give each server 5.0 GiB of memory, or use a volume with 2,320 IOPS and 608 MB/s. This assumes uniform " +
 				"access: if clients use only a part of the data, or write their keys in turn, set working_set in a profile"},
 		"few gets":      {gp3Volume(), gets(8), results.Pass, "✓ get*"},
 		"too many gets": {gp3Volume(), gets(30), results.Fail, "Give each server 4.0 GiB of memory, or use a volume with"},
