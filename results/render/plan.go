@@ -139,10 +139,7 @@ func (r Plan) describeCapacity() string {
 	case c.Limit != nil:
 		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
 	}
-	if upgrade := r.upgradeAdvice(); upgrade != "" {
-		text += " For more, get " + upgrade + "."
-	}
-	return text
+	return text + r.describeUpgrade()
 }
 
 // limitedByMachine reports whether the test machine ran out of a resource before the volume failed.
@@ -173,25 +170,29 @@ func (r Plan) describeMachineLimit() string {
 // moreCPUs is an upgrade that several bottlenecks share.
 const moreCPUs = "faster or more CPUs"
 
-// upgradeAdvice returns what would raise the recommended load, or "" if the trials do not show that.
-func (r Plan) upgradeAdvice() string {
+// describeUpgrade states what would raise the recommended load, in a sentence after a space. It returns "" if the
+// trials do not show that.
+func (r Plan) describeUpgrade() string {
 	c := r.Capacity
-	aboveRecommended := r.trialAboveRecommended()
+	above := r.trialAboveRecommended()
+	var upgrade string
 	switch {
-	case aboveRecommended != nil && aboveRecommended.Bottleneck != nil:
-		return r.bottleneckUpgrade(aboveRecommended)
+	case above != nil && above.Bottleneck != nil:
+		return fmt.Sprintf(" For %s, get %s.", formatRate(above.Rate), bottleneckUpgrade(above))
 	case c.MachineLimit == measure.ResourceCPUs:
-		return moreCPUs
+		upgrade = moreCPUs
 	case c.MachineLimit == measure.ResourceMemory:
-		return "more memory, or a higher memory limit"
+		upgrade = "more memory, or a higher memory limit"
 	case c.EstimatedLimit > 0:
-		return r.scarcestShareUpgrade()
+		upgrade = r.scarcestShareUpgrade()
+	default:
+		return ""
 	}
-	return ""
+	return " For more, get " + upgrade + "."
 }
 
 // bottleneckUpgrade returns what would remove the bottleneck of a trial.
-func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
+func bottleneckUpgrade(trial *capacity.Trial) string {
 	f := trial.Bottleneck
 	m := f.Metric()
 	w := trial.Run.Workload
@@ -207,29 +208,32 @@ func (r Plan) bottleneckUpgrade(trial *capacity.Trial) string {
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
 	case f.AboutShortage():
-		return shortageUpgrade(trial.Run, m)
-	case aboutStartup, m == metrics.WarmupWait, m == metrics.WriteFullStateSync:
+		return memoryOr(fasterVolume(trial.Run), w, m)
+	case aboutStartup, m == metrics.WarmupWait:
 		return "a volume with more throughput"
+	case m == metrics.WriteFullStateSync:
+		return fasterSync(trial.Run, f.Threshold.Value)
 	case m == metrics.Election:
-		return "a volume with more IOPS or lower latency, or use fewer streams and consumers"
+		return fasterVolume(trial.Run) + ", or use fewer streams and consumers"
 	case dependsOnFsyncs(w):
-		return "a volume with lower fsync latency"
+		return fasterFsyncs(trial.Run)
 	}
-	return r.scarcestShareUpgrade()
+	return fasterVolume(trial.Run)
 }
 
 // scarcestShareUpgrade recommends more of the resource that the trials came closest to using up.
 func (r Plan) scarcestShareUpgrade() string {
-	return shortageUpgrade(r.Run, scarcestShare(r.Capacity.Trials))
-}
-
-// shortageUpgrade returns what would lower a share, or the wait behind writeback.
-func shortageUpgrade(run *results.Run, m metrics.Metric) string {
+	m := scarcestShare(r.Capacity.Trials)
 	volume := "a volume with more throughput"
-	if m == metrics.IOPSShare || evaluate.IOPSLimitThroughput(&run.Recording) {
+	if m == metrics.IOPSShare || evaluate.IOPSLimitThroughput(&r.Run.Recording) {
 		volume = "a volume with more IOPS"
 	}
-	if m == metrics.ThroughputShare && run.Workload.RandomReadThroughput() > 0 {
+	return memoryOr(volume, r.Run.Workload, m)
+}
+
+// memoryOr returns the upgrade to a volume, after one of the memory if that would also lower metric m for w.
+func memoryOr(volume string, w workload.Workload, m metrics.Metric) string {
+	if m == metrics.ThroughputShare && w.RandomReadThroughput() > 0 {
 		return "more server memory, or " + volume
 	}
 	return volume

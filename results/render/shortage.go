@@ -129,9 +129,17 @@ func (d description) shorterSyncFix(run *results.Run) string {
 	if !server.SyncAlways() && server.SyncInterval.Period() >= workload.WritebackAge {
 		fix += ", set sync_interval to " + shortInterval
 	}
-	required := capacity.SyncThroughput(run.Workload, d.Threshold.Value)
-	if required <= evaluate.CapacityOf(&run.Recording, metrics.WriteThroughput).Value {
-		return fix + ", or use " + fasterVolume(run)
+	return fix + ", or use " + fasterSync(run, d.Threshold.Value)
+}
+
+// fasterSync returns the volume to use instead of that of a run, so that its periodic sync ends within some seconds.
+// That volume also has what the rest of the workload requires.
+func fasterSync(run *results.Run, seconds float64) string {
+	forSync := capacity.SyncThroughput(run.Workload, seconds)
+	required := capacity.RequireFor(run).Throughput.Required
+	measured := evaluate.CapacityOf(&run.Recording, metrics.WriteThroughput).Value
+	if forSync <= max(required, measured) {
+		return fasterVolume(run)
 	}
-	return fix + ", or use a volume with " + formatValue(required, units.BytesPerSecond)
+	return "a volume with " + formatValue(forSync, units.BytesPerSecond)
 }

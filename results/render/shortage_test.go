@@ -3,6 +3,7 @@ package render
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
@@ -86,4 +87,13 @@ func TestSyncFixKeepsSyncAlways(t *testing.T) {
 			t.Errorf("sync_interval %v: %q", interval, fix)
 		}
 	}
+}
+
+// With a short interval, the sync needs 87 MB/s, which is less than the steady load does.
+func TestSyncFixAlsoCoversTheShare(t *testing.T) {
+	run := shortRun(t, 3000, 70e6)
+	run.Workload.Server.SyncInterval = workload.SyncInterval(10 * time.Second)
+	threshold := runtest.Threshold(t, "write_full_state_sync.max < 4s", profiles.LevelFail)
+	fix := description{Finding: evaluate.Finding{Threshold: &threshold}}.shorterSyncFix(run)
+	checkContains(t, fix, "at least 590 IOPS and 138 MB/s")
 }
