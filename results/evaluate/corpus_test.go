@@ -128,8 +128,18 @@ func TestRecordedCells(t *testing.T) {
 		"blind-04":      warn, // kept WARN
 		"blind-05":      pass, // kept PASS
 		"blind-06":      warn, // kept PASS
+		"blind-07":      fail, // kept PASS: a known false FAIL, for a block write of 2.9 s
 		"blind-08":      fail, // publishes timed out
 		"blind-09":      fail, // publishes timed out
+		"blind-10":      fail, // publishes timed out
+		"blind-11":      fail, // publishes timed out
+		"blind-12":      fail, // publishes timed out
+		"small-9mb":     fail, // publishes timed out
+		"small-12mb":    fail, // publishes timed out
+		"small-13mb":    fail, // publishes timed out
+		"small-17mb":    fail, // publishes timed out
+		"small-19mb":    fail, // publishes timed out
+		"small-20mb":    fail, // publishes timed out
 	}
 	files, _ := filepath.Glob(dir + "/*.zst")
 	if len(files) != len(want) {
