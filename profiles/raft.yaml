@@ -104,8 +104,8 @@ thresholds:
   - warn: writeback_wait < 2s
     why: When Linux writes many files back at once, publishers pause for seconds.
     source: >-
-      A PASS promises acks within 2 s. On 125 MB/s, where this model gives at most 1.7 s, real acks took up to 1.5 s
-      at shares from 20% to 90%.
+      A PASS promises acks within 2 s. On 125 MB/s, where this model gives at most 1.7 s, real streams acked within
+      1.5 s at shares from 20% to 90%, except where an unthrottled control was slow too. KV puts took up to 2.2 s.
   - warn: get.max < 1s
     when: gets
     why: A slow get blocks the publishers of its stream, and clients risk timeouts.

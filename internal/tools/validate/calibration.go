@@ -62,6 +62,7 @@ var calibrationCells = []cell{
 	shareCell("ext4", loopQueue, 125, 90, shape{streams: 8, consumers: 8, r1: true}),
 	shareCell("ext4", cloudQueue, 125, 135, shape{streams: 6, consumers: 6, size: 512 << 10, r1: true}),
 	shareCell("ext4", loopQueue, 125, 45, shape{kind: workload.KindKV, streams: 4, keys: 4000, r1: true}),
+	shareCell("ext4", loopQueue, 125, 45, shape{kind: workload.KindKV, streams: 4, keys: 800, r1: true}),
 	shareCell("ext4", loopQueue, 250, 50, shape{streams: 32, consumers: 32, r1: true}),
 	shareCell("ext4", loopQueue, 125, 35, shape{streams: 1, consumers: 1}),
 	shareCell("ext4", loopQueue, 125, 50, shape{streams: 4, consumers: 1, size: 512 << 10}),
