@@ -12,9 +12,10 @@ func TestResourceLimits(t *testing.T) {
 	for name, test := range map[string]struct {
 		resource int
 		limit    uint64
+		advice   string
 	}{
-		"ulimit -n": {syscall.RLIMIT_NOFILE, 64},
-		"ulimit -f": {syscall.RLIMIT_FSIZE, 16 << 20},
+		"ulimit -n": {syscall.RLIMIT_NOFILE, 64, "ulimit -n 3858"}, // the most that any step needs
+		"ulimit -f": {syscall.RLIMIT_FSIZE, 16 << 20, "ulimit -f 131072"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -27,12 +28,12 @@ func TestResourceLimits(t *testing.T) {
 			if err := syscall.Setrlimit(test.resource, &syscall.Rlimit{Cur: test.limit, Max: old.Max}); err != nil {
 				t.Fatal(err)
 			}
-			_, err := executeRoot(t, "check", "--profile", "quick", dir)
+			_, err := executeRoot(t, "check", "--profile", "quick", "--streams", "300", "--consumers", "600", dir)
 			if err := syscall.Setrlimit(test.resource, &old); err != nil {
 				t.Fatal(err)
 			}
-			if exitCode(err) != exitUsage || !strings.Contains(errorText(err), name) {
-				t.Errorf("exit code %d, %q; want 2 and advice to raise %s", exitCode(err), errorText(err), name)
+			if exitCode(err) != exitUsage || !strings.Contains(errorText(err), test.advice) {
+				t.Errorf("exit code %d, %q; want 2 and the advice %s", exitCode(err), errorText(err), test.advice)
 			}
 			if entries, _ := os.ReadDir(dir); len(entries) > 0 {
 				t.Errorf("left %v", entries)

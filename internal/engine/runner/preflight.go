@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"storebench/internal/cmderr"
 	"storebench/internal/sys/volume"
@@ -29,10 +30,12 @@ func (r *session) preflight(ctx context.Context) error {
 		}
 	}
 	r.fitSteps(Limits(r.result, r.Reserve))
-	for _, s := range r.steps {
-		if err := s.checkResourceLimits(); err != nil {
-			return err
-		}
+	// The step with the most parallel I/O needs the highest limits, so the advice suffices for all.
+	widest := slices.MaxFunc(r.steps, func(a, b *step) int {
+		return cmp.Compare(a.Probe.Info().ParallelIO, b.Probe.Info().ParallelIO)
+	})
+	if err := widest.checkResourceLimits(); err != nil {
+		return err
 	}
 	if err := r.checkSpace(); err != nil {
 		return err

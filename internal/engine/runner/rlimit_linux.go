@@ -1,15 +1,12 @@
 package runner
 
 import (
-	"math"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"storebench/internal/cmderr"
+	"storebench/internal/sys/linux"
 )
 
 // Every worker needs baseFiles descriptors and baseThreads threads, and may write a file of maxFileSize.
@@ -40,26 +37,11 @@ func (s *step) checkResourceLimits() error {
 				s.Name, l.need, l.what, limit.Cur, l.flag, l.need/l.unit)
 		}
 	}
-	if limit := maxTasks(); limit < baseThreads+parallel {
+	groups, _ := linux.Host.Cgroups() // empty if none are mounted
+	if limit := uint64(groups.MaxTasks()); limit > 0 && limit < baseThreads+parallel {
 		return cmderr.Usagef("step %s needs %d threads, but the cgroup's pids.max is %d: "+
 			"raise it (podPidsLimit, --pids-limit or TasksMax)",
 			s.Name, baseThreads+parallel, limit)
 	}
 	return nil
-}
-
-// maxTasks returns the lowest pids.max of this process's cgroup (v2) and its parents.
-func maxTasks() uint64 {
-	limit := uint64(math.MaxUint64)
-	groups, _ := os.ReadFile("/proc/self/cgroup") // without it, only the root is read
-	_, group, _ := strings.Cut(string(groups), "0::")
-	for dir := filepath.Join("/", strings.TrimSpace(group)); ; dir = filepath.Dir(dir) {
-		text, _ := os.ReadFile(filepath.Join("/sys/fs/cgroup", dir, "pids.max")) // absent or "max" without a limit
-		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			limit = min(limit, n)
-		}
-		if dir == "/" {
-			return limit
-		}
-	}
 }

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Cgroups lists the cgroups of a process for three controllers, from its own up to the highest
+// Cgroups lists the cgroups of a process for four controllers, from its own up to the highest
 // visible ancestor. Limits apply at every level.
 type Cgroups struct {
 	// Version is 2 for the unified hierarchy and 1 otherwise. On a hybrid system, controllers
 	// missing from version 1 come from version 2.
-	Version         int
-	CPU, Memory, IO []Cgroup
+	Version                int
+	CPU, Memory, IO, Tasks []Cgroup
 }
 
 // Cgroup is one cgroup in the hierarchy of one controller.
@@ -62,7 +62,19 @@ func (k Kernel) Cgroups() (Cgroups, error) {
 	groups.CPU = levels("cpu")
 	groups.Memory = levels("memory")
 	groups.IO = levels("blkio")
+	groups.Tasks = levels("pids")
 	return groups, nil
+}
+
+// MaxTasks returns the lowest pids.max of the cgroups, or 0 if none limits the number of threads.
+func (g Cgroups) MaxTasks() (lowest int64) {
+	for _, level := range g.Tasks {
+		limit := level.readInt("pids.max") // absent or "max" without a limit
+		if limit > 0 && (lowest == 0 || limit < lowest) {
+			lowest = limit
+		}
+	}
+	return lowest
 }
 
 // ancestors returns the existing cgroups from root/path up to root. In a container, path may be

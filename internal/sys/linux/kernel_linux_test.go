@@ -164,3 +164,20 @@ func TestOOMKills(t *testing.T) {
 		}
 	}
 }
+
+func TestMaxTasks(t *testing.T) {
+	for name, test := range map[string]struct {
+		kernel Kernel
+		want   int64
+	}{
+		"v1": {fakeKernel(t, "v1", "proc/self/cgroup", "6:pids:/kubepods/pod7",
+			"sys/fs/cgroup/pids/kubepods/pod7/pids.max", "30", "sys/fs/cgroup/pids/kubepods/pids.max", "4096"), 30},
+		"v2": {fakeKernel(t, "v2", "sys/fs/cgroup/kubepods.slice/pod7/nats/pids.max", "max",
+			"sys/fs/cgroup/kubepods.slice/pod7/pids.max", "40"), 40},
+		"no limit": {fakeKernel(t, "hybrid"), 0},
+	} {
+		if groups, err := test.kernel.Cgroups(); err != nil || groups.MaxTasks() != test.want {
+			t.Errorf("%s: got %d, %v; want %d", name, groups.MaxTasks(), err, test.want)
+		}
+	}
+}
