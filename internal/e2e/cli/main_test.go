@@ -73,14 +73,13 @@ func (w withBinary) Run() int {
 //	interrupt DIR PROGRAM [ARG...]  sends SIGINT once a round runs in DIR, and expects exit code 130
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	root := clitest.NewVolume(t)
 	profile, err := filepath.Abs(shortProfile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	params := clitest.ScriptParams(func(env *testscript.Env) error {
 		env.Setenv("PROFILE", profile)
-		dir, err := os.MkdirTemp(root, "script-")
+		dir, err := os.MkdirTemp(clitest.NewVolume(t), "script-") // runs on one volume would wait for each other
 		env.Setenv("VOLUME", dir)
 		return err
 	})

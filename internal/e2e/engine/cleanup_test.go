@@ -5,6 +5,7 @@ package engine_test
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -99,18 +100,55 @@ func TestVolumeFullOfLeftovers(t *testing.T) {
 	expect(t, runCheck(t, dir, "--profile", short).Outcome, 2, "is full; free up space or inodes")
 }
 
-// A run counts the space that another run on the volume has claimed, and stops when another
-// process uses up the reserve.
-func TestReserve(t *testing.T) {
-	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 80 << 20, Dir: t.TempDir()}).Path()
+// A second run on a file system waits for the first, so that neither blames the volume for the other's load.
+func TestSecondRunWaits(t *testing.T) {
+	root := clitest.NewVolume(t)
 	a, b := filepath.Join(root, "a"), filepath.Join(root, "b")
 	must(t, errors.Join(os.Mkdir(a, 0o700), os.Mkdir(b, 0o700)))
-	flags := []string{"--profile", writeProfile(t, longFsync), "--min-free", "28MiB"} // each claims 24 MiB
-	first := startCheck(t, a, flags...)
+	first := startCheck(t, a, "--profile", writeProfile(t, longFsync))
 	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(a))
 	id := strings.TrimPrefix(filepath.Base(waitForFile(t, a, "storebench-*")), "storebench-")
-	expect(t, runCheck(t, b, flags...).Outcome, 1, id)
+
+	// startWaiting returns a second check once it has reported that it waits for the first.
+	startWaiting := func(flags ...string) *exec.Cmd {
+		log, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+		must(t, err)
+		defer log.Close()
+		cmd := clitest.Command(t, clitest.Path, append([]string{"check", b, "--profile", writeProfile(t, shortFsync)}, flags...)...)
+		cmd.Stderr = log
+		must(t, cmd.Start())
+		clitest.WaitFor(t, "the second run to wait", hangTimeout, func() bool {
+			text, _ := os.ReadFile(log.Name())
+			return strings.Contains(string(text), id) && strings.Contains(string(text), "waiting for it to end")
+		})
+		clitest.RequireEmpty(t, b)
+		return cmd
+	}
+	canceled := startWaiting()
+	must(t, canceled.Process.Signal(os.Interrupt))
+	if code, err := clitest.ExitCode(canceled.Wait()); code != 130 {
+		t.Errorf("exit code %d, %v after Ctrl-C; want 130", code, err)
+	}
+
+	file := filepath.Join(t.TempDir(), "second.json")
+	second := startWaiting("-o", file)
+	interrupted := time.Now()
+	must(t, first.cmd.Process.Signal(os.Interrupt))
+	first.wait()
+	_ = second.Wait() // its exit code is that of the verdict
+	if run := clitest.ReadResult(t, file); len(run.Rounds) == 0 || run.Started.Before(interrupted) {
+		t.Errorf("the second run has %d rounds from %v, and the first ended after %v", len(run.Rounds), run.Started, interrupted)
+	}
 	clitest.RequireEmpty(t, b)
+}
+
+// A run stops when another process uses up the reserve.
+func TestReserve(t *testing.T) {
+	root := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 80 << 20, Dir: t.TempDir()}).Path()
+	a := filepath.Join(root, "a")
+	must(t, os.Mkdir(a, 0o700))
+	first := startCheck(t, a, "--profile", writeProfile(t, longFsync), "--min-free", "28MiB")
+	clitest.WaitFor(t, "a round", hangTimeout, clitest.RoundRunning(a))
 
 	free, err := volume.FreeSpace(root)
 	must(t, err)

@@ -46,6 +46,9 @@ type Runner struct {
 	// Precondition writes the space that the rounds need before the first of them.
 	Precondition bool
 
+	// MaxWait is how long the run waits for the same user's other runs on its file system before it gives up. The
+	// wait does not count toward TimeLimit. With 0, the run ignores the others.
+	MaxWait time.Duration
 	// TimeLimit bounds the run, including cleanup.
 	TimeLimit time.Duration
 	// Soak makes the run an endurance test, which repeats the rounds until the time limit. It also continues
@@ -107,7 +110,7 @@ type Progress struct {
 // ctx ends, and returns soon after the time limit whatever the volume does: at the latest when a volume
 // that completes no I/O has been found to be hung.
 func (r Runner) Run(ctx context.Context, steps []Step) (*results.Recording, error) {
-	return newSession(r, steps).run(ctx)
+	return r.runAlone(ctx, func() (*results.Recording, error) { return newSession(r, steps).run(ctx) })
 }
 
 // session is one call of Runner.Run.

@@ -70,7 +70,7 @@ func (r *session) checkVolumeSpace(t *target) error {
 
 // checkSharedSpace returns an error if t lacks the space for this run and the other runs on its file system.
 // The data that other runs have already written counts twice, since they may remove and rewrite it.
-func (r *session) checkSharedSpace(t *target, others []volume.Marker) error {
+func (r *session) checkSharedSpace(t *target, others []volume.OtherRun) error {
 	var otherBytes int64
 	var owners []string
 	for _, other := range others {

@@ -56,6 +56,9 @@ func (r *session) startSupervisor(ctx context.Context, t *target) error {
 		r.note("%s does not support directory locks: "+
 			"concurrent runs cannot detect each other, and leftovers are not removed automatically", t)
 	}
+	if t.role == rolePrimary && r.MaxWait > 0 && len(locked.Others) > 0 {
+		return &busyError{t.Facts.Path, locked.Others}
+	}
 	return r.checkSharedSpace(t, locked.Others)
 }
 
@@ -240,7 +243,7 @@ type supervisorEvent struct {
 type lockedScratch struct {
 	Scratch  volume.DirRef
 	Lockless bool
-	Others   []volume.Marker // runs in other directories of the same file system
+	Others   []volume.OtherRun // runs in other directories of the same file system
 }
 
 var supervisorTask = worker.Define("supervise", supervise)
@@ -300,8 +303,8 @@ func poll(ctx context.Context, in supervisorInput, scratch *volume.Scratch, out 
 	}
 }
 
-// otherRuns returns the markers of other runs on the same file system. A timeout is not an error.
-func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.Marker, error) {
+// otherRuns returns the other runs on the same file system. A timeout is not an error.
+func otherRuns(ctx context.Context, scratch *volume.Scratch) ([]volume.OtherRun, error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
 	others, err := scratch.OtherRuns(ctx)

@@ -52,6 +52,19 @@ type LiveStore struct {
 	Suspected bool `json:"suspected,omitempty"`
 }
 
+// OtherRun is an active run of another process.
+type OtherRun struct {
+	Marker
+	// Handle is the link in /proc through which one of its processes has its scratch directory open.
+	Handle string
+}
+
+// Active reports whether that process still has the scratch directory open. It does not access the volume.
+func (r OtherRun) Active() bool {
+	path, err := os.Readlink(r.Handle)
+	return err == nil && IsScratchName(path)
+}
+
 // StoreLocator returns the store_dir of a nats-server with the given command line, or "" if it runs without
 // JetStream. known is false if it cannot tell. It may read only the files whose paths are visible.
 type StoreLocator func(args []string, visible func(path string) bool) (dir string, known bool)

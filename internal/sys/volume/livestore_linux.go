@@ -117,23 +117,26 @@ func (f openFile) inScratch() bool {
 
 // OtherRuns returns the same user's other active runs on this machine and file system, in any
 // directory. It ignores other users, who could otherwise block a run by claiming a lot of space.
-func (s *Scratch) OtherRuns(ctx context.Context) ([]Marker, error) {
+func (s *Scratch) OtherRuns(ctx context.Context) ([]OtherRun, error) {
 	volume, err := newFileSystem(fdPath(s.dir.file, s.Path))
 	if err != nil {
 		return nil, err
 	}
-	runs := map[string]Marker{}
+	runs := map[string]OtherRun{}
 	_, err = eachOpenFile(ctx.Err, func(f openFile) {
 		if !IsScratchName(f.path) || !volume.contains(f) || f.pathOnly() {
 			return
 		}
-		dir, err := os.OpenRoot(fmt.Sprintf("/proc/%d/fd/%s", f.pid, f.fd))
+		handle := fmt.Sprintf("/proc/%d/fd/%s", f.pid, f.fd)
+		dir, err := os.OpenRoot(handle)
 		if err != nil {
 			return
 		}
 		defer dir.Close()
-		if m, owner, err := readMarker(dir); err == nil && owner == s.ID.Owner && m.RunID != s.Marker.RunID {
-			runs[m.RunID] = m
+		m, owner, err := readMarker(dir)
+		_, known := runs[m.RunID] // its first process is the oldest, and outlives those of its rounds
+		if err == nil && owner == s.ID.Owner && m.RunID != s.Marker.RunID && !known {
+			runs[m.RunID] = OtherRun{m, handle}
 		}
 	})
 	return slices.Collect(maps.Values(runs)), err

@@ -25,4 +25,4 @@ func (s *storeSearcher) searchServers(string, StoreLocator) error { return nil }
 func hasOpenFiles(string) bool { return false }
 
 // OtherRuns returns nothing, because other runs can only be found on Linux.
-func (s *Scratch) OtherRuns(context.Context) ([]Marker, error) { return nil, nil }
+func (s *Scratch) OtherRuns(context.Context) ([]OtherRun, error) { return nil, nil }

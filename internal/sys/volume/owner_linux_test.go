@@ -37,7 +37,7 @@ func TestOtherRunsIgnoresPathHandles(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Release()
-	if others, err := s.OtherRuns(testContext(t)); err != nil || slices.ContainsFunc(others, func(m Marker) bool { return m.RunID == "dead" }) {
+	if others, err := s.OtherRuns(testContext(t)); err != nil || slices.ContainsFunc(others, func(m OtherRun) bool { return m.RunID == "dead" }) {
 		t.Errorf("OtherRuns() = %v, %v; want no dead run", others, err)
 	}
 }
