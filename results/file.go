@@ -3,6 +3,7 @@ package results
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,12 +91,10 @@ func read(in io.Reader) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if err := checkHeader(data); err != nil {
-		return File{}, err
-	}
 	var f File
-	if err := json.Unmarshal(data, &f); err != nil {
-		return File{}, err
+	err = json.Unmarshal(data, &f)
+	if err != nil || f.Schema != Schema || f.Tool.Name != ToolName {
+		return File{}, cmp.Or(checkHeader(data), err)
 	}
 	if f.Check == nil && f.Plan == nil && f.Bench == nil {
 		return File{}, errNoRun

@@ -58,7 +58,7 @@ func planRun(t testing.TB) *results.Plan {
 func TestRoundTrip(t *testing.T) {
 	check := fullRun(t)
 	check.Workload.Streams = append(check.Workload.Streams, workload.StreamGroup{Name: "kv", Count: 1, Replicas: 1})
-	check.Baseline = &results.Baseline{Status: results.Fail, Changes: []results.Change{{ID: "fsync.p50"}}}
+	check.Gate = &results.Gate{Status: results.Fail, Changes: []results.Change{{ID: "fsync.p50"}}}
 	for _, want := range []results.File{{Check: check}, {Plan: planRun(t)}, {Bench: benchRun()}} {
 		for _, name := range []string{"run.json", "run.json.zst"} {
 			data := encodeFile(t, name, want)

@@ -51,9 +51,9 @@ type Run struct {
 	// Thresholds are the profile's thresholds that apply to the workload, with the user's overrides.
 	Thresholds []profiles.Threshold `json:"thresholds"`
 	// StoppedEarly reports that rounds were left out, because a failure was already certain.
-	StoppedEarly bool      `json:"stopped_early,omitempty"`
-	Cluster      *Cluster  `json:"cluster,omitempty"`  // set if the run checks a running cluster
-	Baseline     *Baseline `json:"baseline,omitempty"` // set if it was compared with an earlier run
+	StoppedEarly bool     `json:"stopped_early,omitempty"`
+	Cluster      *Cluster `json:"cluster,omitempty"` // set if the run checks a running cluster
+	Gate         *Gate    `json:"gate,omitempty"`    // set if it was compared with a history
 }
 
 // ChecksCluster reports whether the run checks a running cluster as a client, rather than a volume.

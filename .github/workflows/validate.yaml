@@ -30,6 +30,7 @@ jobs:
           - { experiment: fio, packages: fio strace }
           - { experiment: bench, packages: fuse3, flags: --save output }
           - { experiment: gate, packages: fuse3, flags: --save output }
+          - { experiment: nights, packages: fio, flags: --save output }
           - { experiment: verdicts, packages: fuse3 xfsprogs btrfs-progs, flags: --save output }
           - experiment: stacks
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs

@@ -14,7 +14,6 @@ import (
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/results"
-	"storebench/results/compare"
 	"storebench/results/render"
 )
 
@@ -33,10 +32,9 @@ type checkFlags struct {
 	precondition bool
 
 	// What fails the check.
-	thresholds    []profiles.Threshold
-	failFast      bool
-	baseline      string   // path of a result file
-	maxRegression *float64 // --fail-on-regression as a fraction, or nil
+	thresholds []profiles.Threshold
+	failFast   bool
+	history    historyFlags
 }
 
 func newCheck() *cobra.Command { return new(checkFlags).command() }
@@ -92,20 +90,13 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists")
 }
 
-// addGateFlags adds --fail-fast and the flags that compare the check with a baseline.
+// addGateFlags adds --fail-fast and the flags that compare the check with its history.
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.failFast, "fail-fast", true,
 		"stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
-	addFlag(cmd, &f.baseline, "baseline", nonEmpty,
-		"fail on a regression from this result `FILE`\n, which must have the same profile and workload")
-	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage,
-		"with --baseline, allow this `PCT` (default 20%)\n "+
-			"by which fsync p50 may rise, and write IOPS, write throughput or read throughput may fall")
+	f.history.addTo(cmd)
 	markRare(cmd, "fail-fast", "quiet", "server-version")
 }
-
-// defaultRegression is the default of --fail-on-regression, as a fraction.
-const defaultRegression = 0.2
 
 // volumeOnlyFlags do not apply to a running cluster.
 var volumeOnlyFlags = []string{
@@ -131,14 +122,25 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 		printLines(cmd, "warning: ", []string{"the result cannot be better than INCOMPLETE, because the I/O of these " +
 			"settings is not covered: " + strings.Join(settings, ", ")})
 	}
-	if forCluster {
-		return f.runAndReport(cmd, &req.Runner, "connecting", func(ctx context.Context) (results.File, error) {
-			run, err := remote.Check(ctx, f.login.Login, req, f.maxFootprint)
-			return results.File{Check: run}, err
-		})
+	history, err := f.history.load(cmd.Context())
+	if err != nil {
+		return err
 	}
-	return f.runAndReport(cmd, &req.Runner, inspectingStatus, func(ctx context.Context) (results.File, error) {
-		run, err := engine.Check(ctx, req)
+
+	status := inspectingStatus
+	measure := func(ctx context.Context) (*results.Run, error) { return engine.Check(ctx, req) }
+	if forCluster {
+		status = "connecting"
+		measure = func(ctx context.Context) (*results.Run, error) {
+			return remote.Check(ctx, f.login.Login, req, f.maxFootprint)
+		}
+	}
+	if history != nil {
+		f.gated = &gatedCheck{history: history, dir: f.history.dir, measure: measure, runner: &req.Runner}
+		measure = f.gated.run
+	}
+	return f.runAndReport(cmd, &req.Runner, status, func(ctx context.Context) (results.File, error) {
+		run, err := measure(ctx)
 		return results.File{Check: run}, err
 	})
 }
@@ -164,12 +166,7 @@ func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, forCluster 
 	req.AllowLive = f.allowLive
 	req.Precondition = f.precondition
 	if !forCluster {
-		if err := addCatchupMemoryThreshold(&req); err != nil {
-			return req, err
-		}
-	}
-	if f.baseline != "" {
-		req.Baseline, err = f.readBaseline(cmd.Context())
+		err = addCatchupMemoryThreshold(&req)
 	}
 	return req, err
 }
@@ -190,25 +187,10 @@ func addCatchupMemoryThreshold(req *engine.Request) error {
 	return nil
 }
 
-// readBaseline returns the run of --baseline, with the regression that the check may show against it.
-func (f *checkFlags) readBaseline(ctx context.Context) (*compare.Baseline, error) {
-	run, err := readCheck(ctx, f.baseline)
-	if err != nil {
-		return nil, err
-	}
-	baseline := &compare.Baseline{Run: run, Threshold: defaultRegression}
-	if f.maxRegression != nil {
-		baseline.Threshold = *f.maxRegression
-	}
-	return baseline, nil
-}
-
 // rejectConflicts returns a usage error for flags that contradict each other, or that do not apply to the
 // target, which is a running cluster or a directory.
 func (f *checkFlags) rejectConflicts(cmd *cobra.Command, forCluster bool) error {
 	switch {
-	case f.maxRegression != nil && f.baseline == "":
-		return usagef("--fail-on-regression requires --baseline")
 	case forCluster:
 		return failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
 			volumeOnlyFlags...)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,13 +159,13 @@ func missingJobs(sources []compare.Source) (groups []compare.Group) {
 // which is untrusted.
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
-// saveInDir saves a run as dir/[STORAGE_CLASS-]ID.json.zst and returns that path.
+// saveInDir saves a run as dir/[CLASS-]ID.json.zst and returns that path.
 func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error) {
 	if !safeName.MatchString(run.ID) {
 		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
 	}
 	name := run.ID
-	if class := run.Labels["storage-class"]; safeName.MatchString(class) {
+	if class := cmp.Or(run.Labels["storage-class"], run.Labels["class"]); safeName.MatchString(class) {
 		name = class + "-" + name
 	}
 	path := filepath.Join(dir, name+".json.zst")

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -24,29 +23,31 @@ type compareFlags struct {
 func newCompare() *cobra.Command {
 	var f compareFlags
 	cmd := &cobra.Command{
-		Use:   "compare BASE NEW | BASE... -- NEW... | RUNS...",
-		Short: "Rank saved runs, or test them for regressions",
-		Long: `Group saved runs into candidates and show the verdict, headroom and latencies of
-each. An argument is a result file, a directory of them, or a quoted pattern.
+		Use:   "compare HISTORY | BASE NEW | BASE... -- NEW... | RUNS...",
+		Short: "Show the trend of saved runs, rank them, or test them for regressions",
+		Long: `Compare saved runs. An argument is a result file, a directory of them, or a
+quoted pattern.
 
-Two files, or two sides separated by --, are the candidates base and new, and
-are compared in fsync p50, write IOPS, write throughput and read throughput
-(running clusters: in publish ack p50 and each server's erase p50). The report
-shows the smallest change that the runs can detect. Use three runs per side on a
-noisy volume.
+A history (check --history), or runs of one volume, are listed by date. As HTML,
+the trend has charts of each class, with the regressions marked.
+
+Two files, or two sides separated by --, are the candidates base and new. The
+median of new is tested for a regression from the good runs of base, by the rule
+of check --history.
 
 Other arguments are grouped by volume and ranked. A volume is identified by its
 labels (check --label class=gp3), or else by path, device and host. Its worst
 run decides. With --reference, every other volume is tested for changes against
-that one.
+that one, which is a gate only with --fail-on-regression.
 
-Exit codes: 0 done, 1 tool error or an unreadable file among many, 2 usage or
+Exit codes: 0 done, 1 tool error or an unreadable file in a ranking, 2 usage or
 nothing to compare. A ranking exits 3 if every candidate fails, and 4 if none
-can be recommended. --fail-on-regression exits 3 on a regression, and 4 if that
-is inconclusive.
+can be recommended. A gate exits 3 on a regression or a failed run, and 4 if it
+cannot decide. A trend is no gate, and exits 0.
 
 Guide: docs/ci.md`,
-		Example: `  storebench compare last-month.json today.json
+		Example: `  storebench compare history -o trend.html
+  storebench compare last-month.json today.json
   storebench compare --fail-on-regression 20% base*.json -- new*.json
   storebench compare runs -o volumes.html
   storebench compare runs --by class --reference gp3`,
@@ -59,25 +60,18 @@ Guide: docs/ci.md`,
 	flags.Lookup("json").Usage = "print the comparison as JSON instead of the text report"
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "test the other candidates for changes against the one named `NAME`")
-	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage,
-		"exit 3 if a latency rose or a rate fell by more than `PERCENT`, such as 20%")
+	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage)
 	flags.BoolVarP(&f.out.verbose, "verbose", "v", false, "also list every run")
 	return cmd
 }
-
-// lowMemoryGCPercent is GOGC for the commands that keep much input in memory. It trades CPU time for a
-// smaller heap.
-const lowMemoryGCPercent = 50
 
 func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	files, err := f.findFiles(cmd, args)
 	if err != nil {
 		return err
 	}
-	previousGCPercent := debug.SetGCPercent(lowMemoryGCPercent) // all runs stay in memory
-	defer debug.SetGCPercent(previousGCPercent)
-	if isRanking := files.toRank != nil; isRanking {
-		return f.rankVolumes(cmd, files.toRank)
+	if files.byVolume != nil {
+		return f.compareVolumes(cmd, files.byVolume)
 	}
 	return f.compareSides(cmd, files.base, files.new)
 }
@@ -95,22 +89,29 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, basePaths, newPaths []st
 	}
 	groups := compare.Sides(baseRuns, newRuns)
 	base := groups[0]
-	comparison, err := f.newComparison(groups, base.Name, nil)
+	comparison, err := f.newComparison(groups, compare.Options{Reference: base.Name, Gated: true})
 	if err != nil {
 		return err
 	}
 	return f.writeComparison(cmd, comparison, comparisonExitError(comparison))
 }
 
-// rankVolumes groups the runs by volume and ranks the volumes. An unreadable file is listed as a candidate
-// without a result.
-func (f *compareFlags) rankVolumes(cmd *cobra.Command, paths []string) error {
+// compareVolumes shows the trend of a history or of a single volume, and otherwise ranks the volumes. In a ranking, an
+// unreadable file is listed as a candidate without a result.
+func (f *compareFlags) compareVolumes(cmd *cobra.Command, paths []string) error {
 	runs, unreadable := f.read(cmd.Context(), paths)
 	if cmd.Context().Err() != nil {
 		return codeError(exitInterrupted)
 	}
 	unreadable, warnings := ignoreBenchmarks(unreadable)
+	mayBeTrend := len(runs) > 0 && !f.wantsRanking(cmd)
+	if mayBeTrend && slices.ContainsFunc(runs, func(s compare.Source) bool { return s.Run.Gate != nil }) {
+		return f.writeTrend(cmd, runs, unreadable)
+	}
 	groups, grouping := compare.ByVolume(runs, f.by)
+	if mayBeTrend && len(groups) == 1 && len(groups[0].Runs) > 1 {
+		return f.writeTrend(cmd, runs, unreadable)
+	}
 	warnings = append(warnings, render.GroupingWarnings(grouping)...)
 	if len(groups) < 2 {
 		message := strings.Join(append(warnings, tooFewVolumesMessage(runs)), "\n")
@@ -120,10 +121,11 @@ func (f *compareFlags) rankVolumes(cmd *cobra.Command, paths []string) error {
 		reason := strings.TrimPrefix(errorText(file.err), file.path+": ")
 		groups = append(groups, compare.Group{Name: file.path, Reason: reason})
 	}
-	comparison, err := f.newComparison(groups, f.reference, warnings)
+	comparison, err := f.newComparison(groups, compare.Options{Reference: f.reference, Gated: f.maxRegression != nil})
 	if err != nil {
 		return err
 	}
+	comparison.Warnings = warnings
 	exitErr := comparisonExitError(comparison)
 	if len(unreadable) > 0 && exitCode(exitErr) != exitFail {
 		exitErr = codeError(exitTool) // no message is needed, because the report names each file
@@ -131,17 +133,33 @@ func (f *compareFlags) rankVolumes(cmd *cobra.Command, paths []string) error {
 	return f.writeComparison(cmd, comparison, exitErr)
 }
 
-// newComparison ranks groups, and tests them against the group named reference unless that name is empty.
-func (f *compareFlags) newComparison(
-	groups []compare.Group, reference string, warnings []string,
-) (*compare.Comparison, error) {
-	options := compare.Options{Tool: toolInfo(), Reference: reference, Threshold: f.maxRegression}
-	comparison, err := compare.New(groups, options)
-	if err != nil {
-		return nil, asUsage(err)
+// wantsRanking reports whether the flags select a ranking, whatever the arguments are.
+func (f *compareFlags) wantsRanking(cmd *cobra.Command) bool {
+	return f.reference != "" || cmd.Flags().Changed("by")
+}
+
+// writeTrend writes the trend of runs to every output. An unreadable file is only a warning, because a history keeps
+// the files of earlier versions.
+func (f *compareFlags) writeTrend(cmd *cobra.Command, runs []compare.Source, unreadable []unreadableFile) error {
+	f.out.formats = render.TrendFormats
+	if err := f.out.prepare(cmd.Context()); err != nil {
+		return err
 	}
-	comparison.Warnings = warnings
-	return comparison, nil
+	var names []string
+	for _, file := range unreadable {
+		names = append(names, file.path)
+	}
+	trend := compare.NewTrend(runs, toolInfo())
+	trend.Unreadable = names
+	return f.out.write(cmd.Context(), cmd.OutOrStdout(), render.Trend{Trend: trend})
+}
+
+// newComparison is compare.New with the options that the flags add to o.
+func (f *compareFlags) newComparison(groups []compare.Group, o compare.Options) (*compare.Comparison, error) {
+	o.Tool = toolInfo()
+	o.Threshold = f.maxRegression
+	comparison, err := compare.New(groups, o)
+	return comparison, asUsage(err)
 }
 
 // comparisonExitError returns the codeError of a comparison, or nil if it passes or has no status.
@@ -161,9 +179,9 @@ func (f *compareFlags) writeComparison(cmd *cobra.Command, c *compare.Comparison
 	return finalError(writeErr, exitErr)
 }
 
-// comparedFiles has the paths of the result files to compare. Either toRank is set, or base and new are.
+// comparedFiles has the paths of the result files to compare. Either byVolume is set, or base and new are.
 type comparedFiles struct {
-	toRank    []string
+	byVolume  []string
 	base, new []string
 }
 
@@ -171,9 +189,9 @@ type comparedFiles struct {
 //
 //	BASE... -- NEW...  two sides
 //	A B                two sides, if both are plain files or --fail-on-regression is given
-//	anything else      a ranking, which --by and --reference also select for A B
+//	anything else      a trend or a ranking; --by and --reference also select the latter for A B
 func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFiles, error) {
-	wantsRanking := f.reference != "" || cmd.Flags().Changed("by")
+	wantsRanking := f.wantsRanking(cmd)
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		baseArgs, newArgs := args[:dash], args[dash:]
 		switch {
@@ -201,7 +219,7 @@ func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFil
 	if isPairOfFiles || needsBase {
 		return findSides(args[:1], args[1:])
 	}
-	return comparedFiles{toRank: paths}, nil
+	return comparedFiles{byVolume: paths}, nil
 }
 
 // findSides expands the arguments of the two sides of a comparison.
@@ -216,25 +234,14 @@ func findSides(baseArgs, newArgs []string) (files comparedFiles, err error) {
 
 func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
-// unreadableFile is a file from which no check could be read.
-type unreadableFile struct {
-	path string
-	err  error
-}
-
 // read reads the checks in the given result files, and registers those files as inputs so that -o cannot
 // overwrite them. An unreadable file is not registered: it may be the output of an earlier comparison.
 func (f *compareFlags) read(
 	ctx context.Context, paths []string,
 ) (sources []compare.Source, unreadable []unreadableFile) {
-	for _, path := range paths {
-		run, err := readCheck(ctx, path)
-		if err != nil {
-			unreadable = append(unreadable, unreadableFile{path, err})
-			continue
-		}
-		sources = append(sources, compare.NewSource(run, path))
-		f.out.inputs = append(f.out.inputs, path)
+	sources, unreadable = readChecks(ctx, paths, compare.NewSource)
+	for _, s := range sources {
+		f.out.inputs = append(f.out.inputs, s.File)
 	}
 	return sources, unreadable
 }

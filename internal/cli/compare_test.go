@@ -57,7 +57,7 @@ func savedBench(t *testing.T, dir string) string {
 	return path
 }
 
-// A ranking leaves a benchmark out with a warning. As one of two sides or as a baseline, it is an error.
+// A ranking leaves a benchmark out with a warning. As one of two sides, it is an error.
 func TestCompareBenchmark(t *testing.T) {
 	t.Parallel()
 	const pass, warn = "testdata/runs/pass.json.zst", "testdata/runs/warn.json.zst"
@@ -72,7 +72,6 @@ func TestCompareBenchmark(t *testing.T) {
 		{"compare", pass, dir},
 		{"compare", pass, bench},
 		{"compare", "--fail-on-regression", "20%", pass, "--", warn, bench},
-		{"check", dir, "--baseline", bench},
 	} {
 		_, err := executeRoot(t, args...)
 		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), "benchmark") {

@@ -76,6 +76,9 @@ func (f *doctorFlags) addTo(cmd *cobra.Command) {
 	f.out.addFailOn(cmd)
 }
 
+// lowMemoryGCPercent is GOGC while much input is in memory. It trades CPU time for a smaller heap.
+const lowMemoryGCPercent = 50
+
 func (f *doctorFlags) run(cmd *cobra.Command, args []string) error {
 	ctx := cmd.Context()
 	if err := f.parse(ctx, args, time.Now()); err != nil {

@@ -109,11 +109,11 @@ func TestBadInput(t *testing.T) {
 		"simulate --fault iops --fault stall":     "iops",
 		"check --label novalue":                   "KEY=VALUE",
 		"check --threshold fsync.pp99<5ms":        "did you mean p99?",
-		"check --fail-on-regression 20%":          "--baseline",
+		"check --fail-on-regression 20%":          "--history",
 		"bench --threshold fsync.p99<10ms":        "storebench bench --help",
 		"bench --io-semaphore 4,16 --probe fsync": "has no effect",
 		"bench --concurrency 4 --probe workload":  "has no effect",
-		"plan --baseline old.json":                "storebench plan --help",
+		"plan --history runs":                     "storebench plan --help",
 		"plan --duration 5m --requirements":       "measures nothing",
 		"check --threshold dir_sync_fsinc.max<1s": "unknown metric",
 	} {

@@ -259,7 +259,8 @@ func (f *jobFlags) readProfile(ctx context.Context) (*profiles.Profile, error) {
 // unsupportedFlagError returns the usage error for a flag of check that a pod cannot use, with an alternative
 // if there is one. parent is the command that builds the jobs.
 func unsupportedFlagError(parent *cobra.Command, name string) error {
-	hasSameMeaningInParent := slices.Contains([]string{"profile", "output", "json", "fail-on"}, name)
+	hasSameMeaningInParent := slices.Contains(
+		[]string{"profile", "output", "json", "fail-on", "history", "fail-on-regression"}, name)
 	switch {
 	case hasSameMeaningInParent && parent.Flags().Lookup(name) != nil:
 		return usagef("--%s is not supported after --: put it before", name)

@@ -104,7 +104,7 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 		"--duration 1s":             "at least 3s",
 		"--stored 100GB":            "a claim of 20Gi is too small for a store of",
 		"--min-free 95%":            "leaves no space",
-		"--baseline run.json":       "--baseline is not supported",
+		"--history runs":            "--history is not supported",
 		"--workload-from nats:8222": "profiles show",
 		"--label storage-class=x":   "is set by storebench",
 		"--profile quick":           "put it before",

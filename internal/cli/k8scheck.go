@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type k8sCheckFlags struct {
 	wait       time.Duration
 	parallel   int
 	dir        string // for the result files
+	history    historyFlags
 	out        outputs
 }
 
@@ -50,17 +52,21 @@ of its fields, such as tolerations, nodeSelector, imagePullSecrets or resources.
 A check that does not fit the claim or the memory limit is refused before a job
 is created.
 
+With --history, each class is also compared with its own good runs. A class that
+regressed, or whose pod lost CPU time, is checked once more on a new volume.
+
 Jobs and claims are deleted at the end, after an error and after Ctrl-C. If
 storebench is killed, Kubernetes deletes them an hour after they finish.
 
 Exit codes: 0 every class passes (warnings included), 1 tool, kubectl or cluster
-error, 2 usage, 3 a class fails, 4 a class is inconclusive or has no result,
-130 interrupted.
+error, 2 usage, 3 a class fails or has regressed, 4 a class is inconclusive or
+has no result, 130 interrupted.
 
 Guide: docs/ci.md`,
 		Example: `  storebench k8s check
   storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
   storebench k8s check --storage-class all --fail-on warn -o classes.xml -o classes.json
+  storebench k8s check --storage-class gp3,premium --history history
   storebench k8s check --storage-class gp3,local --node worker-1,worker-2 --parallel 2
   storebench k8s check --storage-class gp3 --overrides '{spec: {tolerations: [{operator: Exists}]}}'
   storebench k8s check --storage-class gp3 --profile mine.yaml
@@ -83,6 +89,7 @@ func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
 	flags.IntVar(&f.parallel, "parallel", 1,
 		"run up to `N` jobs at once, one per --node; volumes on a shared backend slow each other down")
 	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
+	f.history.addTo(cmd)
 	f.out.addTo(cmd, render.ComparisonFormats)
 	f.out.addFailOn(cmd)
 	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
@@ -110,7 +117,9 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command, args []string) error {
 // that a check was intended: an unset variable in a pipeline must not turn a gate into a listing that exits
 // 0.
 func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
-	checkOnlyFlags := []string{"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on"}
+	checkOnlyFlags := []string{
+		"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on", "history", "fail-on-regression",
+	}
 	hasCheckFlags := slices.ContainsFunc(checkOnlyFlags, cmd.Flags().Changed) || len(f.Args) > 0
 	if hasCheckFlags || f.out.writesFormat("junit") {
 		return usagef("--storage-class is missing or empty: pass at least one class, or all")
@@ -131,6 +140,10 @@ func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
 func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 	ctx := cmd.Context()
 	if err := f.prepareJobOptions(cmd); err != nil {
+		return err
+	}
+	history, err := f.history.load(ctx)
+	if err != nil {
 		return err
 	}
 	// A closed pipe must not kill the process, which would leave its jobs in the cluster.
@@ -161,6 +174,7 @@ func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 		StartTimeout: f.wait,
 		Dir:          f.dir,
 		Save:         saveInDir,
+		History:      history,
 		ErrorText:    errorText,
 	}
 	f.runWithProgress(ctx, check)
@@ -175,6 +189,8 @@ func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 		return usagef("--parallel %d: expected at least 1", f.parallel)
 	case f.wait <= 0:
 		return usagef("--wait %v: expected a positive duration", f.wait)
+	case f.dir != "" && f.history.dir != "":
+		return usagef("--dir cannot be used with --history, which has the result files")
 	}
 	if err := f.load(cmd); err != nil {
 		return err
@@ -188,6 +204,7 @@ func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 	if f.out.failOn == failOnWarn { // so that each pod's exit code agrees with that of this command
 		f.Args = append(f.Args, "--fail-on", failOnWarn)
 	}
+	f.dir = cmp.Or(f.dir, f.history.dir)
 	if f.dir == "" {
 		parent, err := runsDir()
 		if err != nil {
@@ -241,6 +258,9 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 		return errors.Join(err, check.CleanupErr())
 	}
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: comparison})
+	if f.history.dir != "" { // a gate whose history does not grow would stop working unnoticed
+		writeErr = errors.Join(writeErr, check.SaveErr())
+	}
 	if ctx.Err() != nil {
 		return finalError(writeErr, codeError(exitInterrupted))
 	}

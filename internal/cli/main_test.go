@@ -42,6 +42,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	maxWaitForOtherRuns = 0
 	volume.StoreSearchRoot = os.Getenv(searchRootEnv)
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()

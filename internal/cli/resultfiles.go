@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/cmderr"
 	"storebench/results"
@@ -51,6 +54,42 @@ func readCheck(ctx context.Context, path string) (*results.Run, error) {
 	return file.Check, nil
 }
 
+// unreadableFile is a file from which no check could be read.
+type unreadableFile struct {
+	path string
+	err  error
+}
+
+// readChecks reads the checks in result files concurrently, and returns what convert makes of each, in the order of
+// paths.
+func readChecks[T any](
+	ctx context.Context, paths []string, convert func(run *results.Run, path string) T,
+) (read []T, unreadable []unreadableFile) {
+	converted := make([]T, len(paths))
+	errs := make([]error, len(paths))
+	var readers errgroup.Group
+	readers.SetLimit(runtime.GOMAXPROCS(0))
+	for i, path := range paths {
+		readers.Go(func() error {
+			run, err := readCheck(ctx, path)
+			errs[i] = err
+			if err == nil {
+				converted[i] = convert(run, path)
+			}
+			return nil
+		})
+	}
+	_ = readers.Wait() // no reader fails
+	for i, path := range paths {
+		if errs[i] != nil {
+			unreadable = append(unreadable, unreadableFile{path, errs[i]})
+		} else {
+			read = append(read, converted[i])
+		}
+	}
+	return read, unreadable
+}
+
 // resultExtensions are the file extensions of result files.
 var resultExtensions = []string{".json", ".json.zst"}
 
@@ -89,15 +128,21 @@ func expandResultPath(arg string) ([]string, error) {
 	return []string{arg}, nil
 }
 
-// resultFilesBelow returns the files in dir and its subdirectories that have one of resultExtensions.
+// isResultFile reports whether a directory entry is a regular file or a link, with one of resultExtensions.
+func isResultFile(entry fs.DirEntry) bool {
+	hasExtension := func(ext string) bool { return strings.HasSuffix(entry.Name(), ext) }
+	isFile := entry.Type().IsRegular() || entry.Type() == fs.ModeSymlink
+	return isFile && slices.ContainsFunc(resultExtensions, hasExtension)
+}
+
+// resultFilesBelow returns the result files in dir and its subdirectories.
 func resultFilesBelow(dir string) ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		hasExtension := func(ext string) bool { return strings.HasSuffix(path, ext) }
-		if !entry.IsDir() && slices.ContainsFunc(resultExtensions, hasExtension) {
+		if isResultFile(entry) {
 			found = append(found, path)
 		}
 		return nil

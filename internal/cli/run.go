@@ -41,10 +41,15 @@ type runFlags struct {
 	// sets it, because the file may be a pipe, which cannot be read twice.
 	loadedProfile *profiles.Profile
 	extras        workloadExtras
+	gated         *gatedCheck // set by a check with --history, which saves its own runs
 }
 
 // defaultMinFree is the default of --min-free, as a fraction of the volume.
 const defaultMinFree = 0.05
+
+// maxWaitForOtherRuns is how long a run waits for others on its file system, which covers a check or a benchmark.
+// Tests that share their file system set it to 0.
+var maxWaitForOtherRuns = 10 * time.Minute
 
 // addTo adds the flags to cmd. durationUsage is the help of --duration, and formats are the values of -o.
 func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []string) {
@@ -89,6 +94,7 @@ func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Requ
 		Tool:      toolInfo(),
 		Host:      host.Describe(),
 		Labels:    f.labels,
+		MaxWait:   maxWaitForOtherRuns,
 	}
 	req.Profile = f.loadedProfile
 	if req.Profile == nil {
@@ -210,7 +216,12 @@ func (f *runFlags) runAndReport(
 
 	report := newRunReport(file)
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), report)
-	if writeErr != nil || !f.out.savesResult() {
+	saved := f.out.savesResult()
+	if f.gated != nil {
+		writeErr = errors.Join(writeErr, f.gated.confirmSaved(f.out.quiet))
+		saved = true
+	}
+	if writeErr != nil || !saved {
 		saveByDefault(ctx, report.File())
 	}
 	return finalError(writeErr, runExitError(report, f.out.failOn))

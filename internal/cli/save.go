@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"storebench/internal/worker"
@@ -242,6 +245,11 @@ func saveRun(ctx context.Context, file string, result results.File) error {
 	data, err := result.Encode()
 	if err != nil {
 		return err
+	}
+	if strings.HasSuffix(file, ".zst") { // without the indentation, a history loads much faster
+		var compact bytes.Buffer
+		_ = json.Compact(&compact, data) // Encode returns valid JSON
+		data = compact.Bytes()
 	}
 	data, err = results.Compress(file, data)
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 	"storebench/profiles"
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/compare"
 	"storebench/results/evaluate"
 )
 
@@ -38,8 +37,6 @@ type Request struct {
 	Only, Skip []string
 	// FailFast ends a check once it is certain to fail. A soak ignores it.
 	FailFast bool
-	// Baseline is an earlier run to compare with, or nil.
-	Baseline *compare.Baseline
 	// Runner says where the steps run. The engine sets its time limit and its schedule.
 	runner.Runner
 }
@@ -68,11 +65,7 @@ func Check(ctx context.Context, req Request) (*results.Run, error) {
 		return nil, err
 	}
 	failFast := req.FailFast && !req.Profile.Soak
-	run, err := c.run(ctx, failFast)
-	if err == nil && req.Baseline != nil {
-		req.Baseline.Apply(run)
-	}
-	return run, err
+	return c.run(ctx, failFast)
 }
 
 // Prepared is a valid check that has not run.
@@ -107,11 +100,6 @@ func Prepare(req Request) (*Prepared, error) {
 		c.Runner.TimeLimit += slowVolumeTime
 	}
 	c.Runner.Notes = slices.Concat(c.Runner.Notes, clusterNotes(req.Runner, p.Workload.Server, c.Steps))
-	if req.Baseline != nil {
-		c.Run.Host = req.Host
-		c.Run.Tool = req.Tool
-		return c, cmderr.AsUsage(req.Baseline.CheckCompatible(&c.Run))
-	}
 	return c, nil
 }
 

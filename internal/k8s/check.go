@@ -16,6 +16,7 @@ import (
 	"storebench/internal/k8s/manifest"
 	"storebench/results"
 	"storebench/results/compare"
+	"storebench/results/render"
 )
 
 // Cluster creates, polls and deletes Kubernetes jobs. See Kubectl for the methods.
@@ -40,6 +41,8 @@ type Check struct {
 	// Save saves a run in Dir, and returns the file's path.
 	Dir  string
 	Save func(ctx context.Context, dir string, run *results.Run) (path string, err error)
+	// History, if set, has the earlier runs that each run is compared with.
+	History *compare.History
 	// Progress receives each change of a job's state. Calls are not concurrent.
 	Progress func(message string)
 	// ErrorText formats an error for a report, without credentials.
@@ -55,6 +58,10 @@ type jobState struct {
 	status             JobStatus
 	lastProgress       string
 	run                *compare.Source // nil until it is fetched
+	repeat             bool            // the regression gate has asked for a second run
+	first              *results.Run    // the run that the job is repeating, or nil
+	firstVolume        string          // the persistent volume of that run
+	repeatFailure      string          // why the second run is missing
 	failure            Problem         // why the run is missing
 	saveErr, deleteErr error
 }
@@ -79,6 +86,26 @@ func (c *Check) Run(ctx context.Context) {
 	if c.Parallel > 1 && len(c.volumes) > 1 {
 		// Our own jobs may have used up a quota or a node, so those that lacked capacity run again alone.
 		c.runQueue(ctx, slices.DeleteFunc(slices.Clone(c.volumes), func(v *jobState) bool { return !v.failure.OutOfResources || v.deleteErr != nil }), 1)
+	}
+	c.runAgain(ctx)
+}
+
+// runAgain repeats the jobs whose runs regressed or were disturbed, each on a new volume. They run alone, because
+// the other jobs may have been the cause.
+func (c *Check) runAgain(ctx context.Context) {
+	for _, v := range c.volumes {
+		if !v.repeat || v.deleteErr != nil || ctx.Err() != nil {
+			continue
+		}
+		v.first = v.run.Run
+		v.firstVolume = v.status.Volume
+		v.status = JobStatus{}
+		c.progress(v, "measuring once more: "+render.RepeatReason(v.first))
+		c.runJob(ctx, v)
+		if noSecondRun := v.run.Run == v.first; noSecondRun && ctx.Err() == nil {
+			v.repeatFailure = v.failure.Message // the first run stands, with its regression unconfirmed
+			v.failure = Problem{}
+		}
 	}
 }
 
@@ -119,6 +146,14 @@ func (c *Check) HasResults() bool {
 func (c *Check) CleanupErr() (err error) {
 	for _, v := range c.volumes {
 		err = errors.Join(err, v.deleteErr)
+	}
+	return err
+}
+
+// SaveErr returns an error if a run could not be saved.
+func (c *Check) SaveErr() (err error) {
+	for _, v := range c.volumes {
+		err = errors.Join(err, v.saveErr)
 	}
 	return err
 }
@@ -225,6 +260,9 @@ func (c *Check) fetchRun(ctx context.Context, v *jobState) (problem Problem, ret
 	run, err := c.lastRun(ctx, v.status.Pod)
 	if err != nil {
 		return c.explainMissingRun(v.status, err), errors.Is(err, errLogUnreadable)
+	}
+	if c.History != nil {
+		v.repeat = c.History.Apply(run, v.first)
 	}
 	path, err := c.Save(ctx, c.Dir, run)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/escape"
+	"storebench/internal/k8s/manifest"
 	"storebench/results/compare"
 )
 
@@ -25,8 +26,12 @@ func (c *Check) Compare() (*compare.Comparison, error) {
 		if v.saveErr != nil {
 			warnings = append(warnings, "the run of "+g.Name+" was not saved: "+c.ErrorText(v.saveErr))
 		}
+		if v.repeatFailure != "" {
+			warnings = append(warnings, g.Name+" could not be measured once more: "+v.repeatFailure)
+		}
 		if source := v.run; source != nil {
 			g.Runs = []compare.Source{*source}
+			g.Gate = source.Run.Gate
 			if source.File != "" {
 				files = append(files, source.File)
 			}
@@ -62,33 +67,44 @@ func trimBuildMetadata(version string) string {
 // reclaim policy is unknown, the command looks for the volume.
 func (c *Check) RetainedVolumes() (hints []compare.Hint) {
 	for _, v := range c.volumes {
-		i := slices.IndexFunc(c.Classes, func(class StorageClass) bool { return class.Metadata.Name == v.job.Class })
-		switch pv := v.status.Volume; {
-		case pv == "":
-		case i < 0:
-			hints = append(hints, compare.Hint{
-				Purpose: "To see whether the volume of " + v.job.Title() + " was retained, an administrator can run",
-				Command: c.Cluster.Command("get", "pv", pv),
-			})
-		case c.Classes[i].Manual(): // nothing would provision it again, so it is only released
-			hints = append(hints, compare.Hint{
-				Purpose: "To make the volume of " + v.job.Title() + " available again",
-				Command: c.Cluster.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
-			})
-		case c.Classes[i].Retains():
-			hints = append(hints, compare.Hint{
-				Purpose: "To delete the retained volume of " + v.job.Title(),
-				Command: c.Cluster.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
-			})
+		for _, pv := range slices.Compact([]string{v.firstVolume, v.status.Volume}) {
+			hints = append(hints, c.cleanupHints(v.job, pv)...)
 		}
 	}
 	return hints
 }
 
+// cleanupHints returns the cleanup command for the persistent volume of a job, if it needs one. pv may be empty.
+func (c *Check) cleanupHints(job manifest.Job, pv string) []compare.Hint {
+	i := slices.IndexFunc(c.Classes, func(class StorageClass) bool { return class.Metadata.Name == job.Class })
+	switch {
+	case pv == "":
+	case i < 0:
+		return []compare.Hint{{
+			Purpose: "To see whether the volume of " + job.Title() + " was retained, an administrator can run",
+			Command: c.Cluster.Command("get", "pv", pv),
+		}}
+	case c.Classes[i].Manual(): // nothing would provision it again, so it is only released
+		return []compare.Hint{{
+			Purpose: "To make the volume of " + job.Title() + " available again",
+			Command: c.Cluster.Command("patch", "pv", pv, "--type=json", "-p", `[{"op":"remove","path":"/spec/claimRef"}]`),
+		}}
+	case c.Classes[i].Retains():
+		return []compare.Hint{{
+			Purpose: "To delete the retained volume of " + job.Title(),
+			Command: c.Cluster.Command("patch", "pv", pv, "-p", `{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}`),
+		}}
+	}
+	return nil
+}
+
 // detailsCommand returns the command that shows more about the runs saved in files.
 func (c *Check) detailsCommand(files []string) string {
-	if len(files) == 1 {
+	switch {
+	case len(files) == 1:
 		return escape.ShellJoin("storebench", "report", files[0])
+	case c.History != nil:
+		return escape.ShellJoin("storebench", "compare", c.Dir)
 	}
 	return escape.ShellJoin("storebench", "compare", "-v", c.Dir)
 }

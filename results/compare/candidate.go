@@ -26,7 +26,7 @@ type Candidate struct {
 	// Headroom is the headroom of the scarcest resource, or nil if it was not measured.
 	Headroom *evaluate.Headroom `json:"headroom"`
 	// Tied reports that the candidate has the same verdict as the first of a ranking, and a
-	// headroom within 10% of it. It is set on the first, too.
+	// headroom within 25% of it. It is set on the first, too.
 	Tied bool `json:"tied,omitempty"`
 	// Problem is the most severe finding that did not pass.
 	Problem *evaluate.Finding `json:"problem,omitempty"`
@@ -34,14 +34,13 @@ type Candidate struct {
 	Metrics map[metrics.Metric]measure.Percentiles `json:"metrics,omitempty"`
 	// CPUContention is the fraction of CPU time that was unavailable in the most affected run.
 	CPUContention float64 `json:"cpu_contention,omitempty"`
-	// Unmatched are the metrics and steps that were measured for only one of this candidate and the
-	// reference.
-	Unmatched []string `json:"unmatched,omitempty"`
 
 	// Worst is the run that decides, and Findings and Missing are its evaluation.
 	Worst    Source             `json:"-"`
 	Findings []evaluate.Finding `json:"-"`
 	Missing  evaluate.Missing   `json:"-"`
+
+	entries []Entry // one for each of Runs
 }
 
 // byRank orders candidates from best to worst: by the evidence against their durability, and then by byResult.
@@ -132,13 +131,13 @@ func markTies(best *Candidate, others []*Candidate) {
 	}
 }
 
-// evaluateAll evaluates the candidates concurrently.
-func evaluateAll(candidates []*Candidate) {
+// inParallel calls do with each index below count, on all CPUs.
+func inParallel(count int, do func(i int)) {
 	var workers errgroup.Group
 	workers.SetLimit(runtime.GOMAXPROCS(0))
-	for _, c := range candidates {
+	for i := range count {
 		workers.Go(func() error {
-			c.evaluate()
+			do(i)
 			return nil
 		})
 	}
@@ -155,6 +154,7 @@ func (c *Candidate) evaluate() {
 		alone := candidateOf(s)
 		each = append(each, alone)
 		c.Runs[i].Verdict = alone.Verdict
+		c.entries = append(c.entries, alone.entries...)
 		c.CPUContention = max(c.CPUContention, s.Run.Rounds.CPUUse().Lost)
 	}
 	// The ID breaks ties, so that the order of the runs never matters.
@@ -179,7 +179,7 @@ func candidateOf(s Source) *Candidate {
 	v := evaluate.Run(s.Run)
 	c := &Candidate{
 		Worst: s, Verdict: new(v.Status), Durability: v.Durability, Headroom: v.Headroom,
-		Findings: v.Findings, Missing: v.Missing,
+		Findings: v.Findings, Missing: v.Missing, entries: []Entry{entryOf(s.Run, v, s.File)},
 	}
 	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]

@@ -1,100 +1,137 @@
 package compare
 
+// This file has the rule of the regression gate:
+//
+// A run has regressed if its headroom fell 1.5-fold (through a tail latency, to under 15×) or a latency rose 1.5-fold
+// to over 2 ms, and by more than the noise of its baseline. With a threshold of the user's, a latency or a rate has
+// regressed if it is worse by more than that, whatever the noise.
+
 import (
 	"math"
+
+	"github.com/montanaflynn/stats"
 
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
 
-// runNoise is the factor by which two runs on one volume are assumed to differ at least. It applies
-// while there are too few runs to measure their noise.
-const runNoise = 1.1
+// The bounds of the rule. docs/validation.md#the-regression-gate has the runs that tested them.
+const (
+	// RegressionFactor lies between the drift of an unchanged disk, up to 1.3-fold in 17 runs, and a halving.
+	RegressionFactor = 1.5
+	// AmpleHeadroom is the headroom from which a tail latency does not count. The slowest write of an unchanged disk
+	// gave headrooms between 15× and 70× in 14 runs.
+	AmpleHeadroom = 15
+	// HarmlessLatency is the median latency, in seconds, up to which a rise cannot matter. The fsync p50 of a fast
+	// disk drifts by up to 1.9-fold below it.
+	HarmlessLatency = 2e-3
+)
 
-// changesBetween returns a change for each series that both sides have.
-func changesBetween(candidate string, base, changed []Source) (changes []results.Change) {
-	others := seriesOf(changed)
-	for _, s := range seriesOf(base) {
-		if other := findSeries(others, s.name); other != nil {
-			c := newChange(s, other)
-			c.Candidate = candidate
-			changes = append(changes, c)
+const (
+	// runNoise is the factor by which two runs on one volume are assumed to differ at least. The headroom of 17
+	// undisturbed runs on one disk was within it.
+	runNoise = 1.25
+	// noiseDeviations is the noise of a baseline in median absolute deviations: two standard deviations of a normal
+	// distribution. Unlike a standard deviation, one outlier cannot inflate it.
+	noiseDeviations = 3
+	// minNoiseRuns is the number of runs from which that holds.
+	minNoiseRuns = 3
+)
+
+// changesFrom compares each value with the median of the baseline, and leaves out those that it lacks. threshold is
+// the user's fraction, or nil.
+func changesFrom(baseline []Entry, values []Value, threshold *float64) (changes []results.Change) {
+	for _, v := range values {
+		samples := positiveValues(baseline, v.Name)
+		if len(samples) == 0 {
+			continue
 		}
+		c := results.Change{
+			ID: v.ID, Name: v.Name, Unit: v.Unit, Base: measure.Median(samples), New: v.Value, Noise: noiseOf(samples),
+		}
+		c.Outcome = outcomeOf(c)
+		counted := c
+		if v.ID == results.HeadroomID && v.Value >= AmpleHeadroom {
+			counted.New = v.WithoutTails
+		}
+		if isRegression(counted, threshold) {
+			c.Outcome = results.Regressed
+		}
+		changes = append(changes, c)
 	}
 	return changes
 }
 
-// newChange compares the medians of two series. One side is better or worse only if their ratio exceeds the
-// noise: the factor by which the 95% confidence interval of the ratio extends to either side.
-func newChange(base, changed *series) results.Change {
-	c := results.Change{
-		ID: base.id, Name: base.name, Unit: base.unit, Base: base.summary(), New: changed.summary(),
-		Outcome: results.WithinNoise,
+// positiveValues returns the value with a name of each entry in which it is positive.
+func positiveValues(entries []Entry, name string) (samples []float64) {
+	for _, e := range entries {
+		if v := e.Value(name); v != nil && v.Value > 0 {
+			samples = append(samples, v.Value)
+		}
 	}
-	c.Ratio = measure.FiniteOrNil(c.New.Median / c.Base.Median)
-	noise := math.Exp(measure.DifferenceMargin(base.logSamples(), changed.logSamples()))
-	tooFewRuns := min(c.Base.Runs, c.New.Runs) < minRuns
-	if tooFewRuns {
-		noise = max(noise, runNoise)
+	return samples
+}
+
+// noiseOf returns the factor by which another run may differ from the median of samples, which are positive.
+func noiseOf(samples []float64) float64 {
+	if len(samples) < minNoiseRuns {
+		return runNoise
 	}
-	if !measure.IsFinite(noise) {
-		c.Outcome = results.NoiseUnknown
-		return c
+	var logs []float64
+	for _, x := range samples {
+		logs = append(logs, math.Log(x))
 	}
-	// The smallest worsening that exceeds the noise, as a fraction of the base.
-	c.Detectable = new(noise - 1)
-	if isRate(c) {
-		c.Detectable = new(1 - 1/noise)
-	}
+	deviation, _ := stats.MedianAbsoluteDeviationPopulation(logs) // it fails only without samples
+	return min(max(runNoise, math.Exp(noiseDeviations*deviation)), math.MaxFloat64)
+}
+
+// outcomeOf classifies a change that is no regression.
+func outcomeOf(c results.Change) results.ChangeOutcome {
 	switch factor := slowdown(c); {
-	case factor > noise:
-		c.Outcome = outcomeOf(results.Worse, c.New, c.Base)
-	case factor < 1/noise:
-		c.Outcome = outcomeOf(results.Better, c.Base, c.New)
-	case isRate(c) && changed.cpuBound():
-		c.Outcome = results.CPUBound
+	case factor > c.Noise:
+		return results.Worse
+	case factor < 1/c.Noise:
+		return results.Better
 	}
-	return c
+	return results.WithinNoise
 }
 
-// outcomeOf returns the apparent outcome, or Contended if CPU contention can explain why one side is slower.
-func outcomeOf(apparent results.ChangeOutcome, slower, faster results.Sample) results.ChangeOutcome {
-	extra := measure.CPUUse{Lost: slower.CPUContention - faster.CPUContention}
-	if extra.Limit() == measure.CPUsContended {
-		return results.Contended
-	}
-	return apparent
-}
-
-// isRate reports whether c is about a rate, where more is better, rather than a latency.
-func isRate(c results.Change) bool { return c.Unit != units.Seconds }
-
-// slowdown returns how many times slower the new side is.
-func slowdown(c results.Change) float64 {
-	if isRate(c) {
-		return c.Base.Median / c.New.Median
-	}
-	return c.New.Median / c.Base.Median
-}
-
-// worsening returns by which fraction of the base a latency rose or a rate fell. It is negative for an
-// improvement.
-func worsening(c results.Change) float64 {
-	if isRate(c) {
-		return 1 - 1/slowdown(c)
-	}
-	return slowdown(c) - 1
-}
-
-// gate returns the status of a change in a regression gate that allows a worsening of threshold, a fraction.
-// A larger worsening is inconclusive if noise or CPU contention can explain it.
-func gate(c results.Change, threshold float64) results.Status {
+// isRegression applies the rule to a change.
+func isRegression(c results.Change, threshold *float64) bool {
+	large := slowdown(c) > max(RegressionFactor, c.Noise)
+	allowed := threshold != nil && worsening(c) <= *threshold
 	switch {
-	case worsening(c) <= threshold, c.Outcome == results.CPUBound:
-		return results.Pass
-	case c.Outcome == results.Worse:
-		return results.Fail
+	case allowed:
+		return false
+	case c.ID == results.HeadroomID:
+		return large
+	case threshold != nil:
+		return true
 	}
-	return results.Inconclusive
+	return large && isLatency(c) && c.New > HarmlessLatency
+}
+
+// isLatency reports whether less is better, unlike for a rate or the headroom.
+func isLatency(c results.Change) bool { return c.Unit == units.Seconds }
+
+// slowdown returns how many times worse the new value is.
+func slowdown(c results.Change) float64 {
+	if isLatency(c) {
+		return c.Ratio()
+	}
+	return 1 / c.Ratio()
+}
+
+// worsening returns by which fraction of the base a latency rose or a rate fell. It is negative for an improvement.
+func worsening(c results.Change) float64 {
+	if isLatency(c) {
+		return c.Ratio() - 1
+	}
+	return 1 - c.Ratio()
+}
+
+// hasRegression reports whether any of the changes is a regression.
+func hasRegression(changes []results.Change) bool {
+	return len(results.ChangesWith(changes, results.Regressed)) > 0
 }

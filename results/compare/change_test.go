@@ -3,15 +3,78 @@ package compare
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/measure"
 )
+
+func TestRule(t *testing.T) {
+	headroom := Value{ID: results.HeadroomID, Unit: units.Ratio}
+	tail := headroom // set by a tail latency, with much more in the other resources
+	tail.WithoutTails = 200
+	tailAndRate := headroom
+	tailAndRate.WithoutTails = 30
+	fsync := Value{ID: "fsync.p50", Unit: units.Seconds}
+	iops := Value{ID: "write_iops", Unit: units.PerSecond}
+	const ms = 1e-3
+	one := func(x float64) []float64 { return []float64{x} }
+	erratic := []float64{6, 8, 9, 12, 16, 17, 19}
+	for _, test := range []struct {
+		name      string
+		metric    Value
+		baseline  []float64
+		now       float64
+		threshold *float64
+		want      results.ChangeOutcome
+	}{
+		{"unchanged", headroom, one(15), 13, nil, results.WithinNoise},
+		{"more headroom", headroom, one(15), 20, nil, results.Better},
+		{"headroom just short of the factor", headroom, one(15), 10.1, nil, results.Worse},
+		{"headroom just beyond the factor", headroom, one(15), 9.9, nil, results.Regressed},
+		{"half of a large headroom", headroom, one(60), 30, nil, results.Regressed},
+		{"a tail latency that leaves ample headroom", tail, one(60), 16, nil, results.Worse},
+		{"a tail latency that does not", tail, one(60), 14, nil, results.Regressed},
+		{"a tail latency hides no other loss", tailAndRate, one(60), 16, nil, results.Regressed},
+		{"within the noise of an erratic baseline", headroom, erratic, 6, nil, results.WithinNoise},
+		{"beyond the noise of an erratic baseline", headroom, erratic, 4, nil, results.Regressed},
+		{"one outlier in the baseline", headroom, []float64{2, 17, 18}, 8, nil, results.Regressed},
+		{"two runs have no noise of their own", headroom, []float64{2, 18}, 5, nil, results.Regressed},
+		{"a harmless latency", fsync, one(0.3 * ms), 1.9 * ms, nil, results.Worse},
+		{"a latency that matters", fsync, one(1.3 * ms), 2.1 * ms, nil, results.Regressed},
+		{"a latency just short of the factor", fsync, one(10 * ms), 14.9 * ms, nil, results.Worse},
+		{"a rate by itself", iops, one(30_000), 3000, nil, results.Worse},
+
+		{"half the IOPS", iops, one(30_000), 15_000, new(.2), results.Regressed},
+		{"half the IOPS of an erratic baseline", iops, erratic, 6, new(.2), results.Regressed},
+		{"no IOPS", iops, one(1000), 0, new(.2), results.Regressed},
+		{"a rate just beyond the percentage", iops, one(1000), 790, new(.2), results.Regressed},
+		{"a rate just within the percentage", iops, one(1000), 810, new(.2), results.WithinNoise},
+		{"a small latency beyond the percentage", fsync, one(0.3 * ms), 0.37 * ms, new(.2), results.Regressed},
+		{"a latency within a loose percentage", fsync, one(10 * ms), 19 * ms, new(1.), results.Worse},
+		{"headroom within a loose percentage", headroom, one(16), 8, new(.6), results.Worse},
+		{"headroom beyond a strict percentage", headroom, one(16), 12, new(.2), results.Worse},
+		{"halved headroom with a percentage", headroom, one(16), 8, new(.2), results.Regressed},
+	} {
+		with := func(x float64) []Value {
+			v := test.metric
+			v.Value = x
+			v.WithoutTails = max(v.WithoutTails, x)
+			return []Value{v}
+		}
+		var baseline []Entry
+		for _, x := range test.baseline {
+			baseline = append(baseline, Entry{Values: with(x)})
+		}
+		if got := changesFrom(baseline, with(test.now), test.threshold); len(got) != 1 || got[0].Outcome != test.want {
+			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
+		}
+	}
+}
 
 // compareWithGate compares two sides with a regression threshold of 20%.
 func compareWithGate(t *testing.T, base, changed []Source) *Comparison {
@@ -21,7 +84,7 @@ func compareWithGate(t *testing.T, base, changed []Source) *Comparison {
 			runtest.Complete(s.Run)
 		}
 	}
-	c, err := New(Sides(base, changed), Options{Reference: "base", Threshold: new(.2)})
+	c, err := New(Sides(base, changed), Options{Reference: "base", Gated: true, Threshold: new(.2)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,68 +100,52 @@ func withSteal(steal float64) func(*results.Run) {
 	}
 }
 
-func TestRegressionGate(t *testing.T) {
+func withIncident(kind results.IncidentKind) func(*results.Run) {
+	return func(run *results.Run) {
+		run.Incidents = []results.Incident{{Kind: kind, Step: "fsync", At: run.Started}}
+	}
+}
+
+func TestGateOnTwoSides(t *testing.T) {
 	ids := 0
-	side := func(runs, rounds int, ms float64, edits ...func(*results.Run)) (all []Source) {
-		for range runs {
-			ids++
-			all = append(all, sources(newRun(t, fmt.Sprint(ids), latencies(rounds, ms), edits...))...)
-		}
-		return all
+	side := func(ms float64, edits ...func(*results.Run)) []Source {
+		ids++
+		return sources(newRun(t, fmt.Sprint(ids), latencies(3, ms), edits...))
 	}
 	timedOut := func(run *results.Run) {
 		for _, r := range run.Rounds.Readings(metrics.Fsync) {
 			r.Latency.Censor(4, 4, 9000)
 		}
 	}
-	withIncident := func(kind results.IncidentKind) func(*results.Run) {
-		return func(run *results.Run) {
-			run.Incidents = []results.Incident{{Kind: kind, Step: "fsync", At: run.Started}}
-		}
-	}
-	ioError := withIncident(results.VolumeError)
-	addReads := func(run *results.Run) { run.Rounds[0].Add(measure.Value(metrics.ReadThroughput, 1e9)) }
-	regressed := func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} }
-	base, noisy := side(1, 3, 10), sources(newRun(t, "noisy", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))))
-	drifting := func(ms float64) []Source { return slices.Concat(side(1, 3, .7*ms), side(1, 3, ms), side(1, 3, 1.4*ms)) }
+	regressed := func(run *results.Run) { run.Gate = &results.Gate{Status: results.Fail} }
+	base := side(10)
+	erratic := sources(newRun(t, "erratic", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 400))))
 	for _, test := range []struct {
 		name          string
 		base, changed []Source
-		outcome       results.ChangeOutcome // of fsync.p50
-		status        results.Status
+		want          results.Status
 	}{
-		{"equal", base, side(1, 3, 10), results.WithinNoise, results.Pass},
-		{"faster", base, side(1, 3, 5), results.Better, results.Pass},
-		{"twice as slow", base, side(1, 3, 20), results.Worse, results.Fail},
-		{"just above the threshold", base, side(1, 3, 12.2), results.Worse, results.Fail},
-		{"just below the threshold", base, side(1, 3, 11.8), results.Worse, results.Pass},
-		{"a small change between single runs", base, side(1, 3, 10.8), results.WithinNoise, results.Pass},
-		{"a small change between three runs per side", side(3, 3, 10), side(3, 3, 10.8), results.Worse, results.Pass},
-		{"one slow round", base, sources(newRun(t, "x", append(latencies(2, 10), latencies(1, 40)...))),
-			results.WithinNoise, results.Pass},
-		{"above the threshold in noisy rounds", base, noisy, results.WithinNoise, results.Inconclusive},
-		{"above the threshold in noisy runs", drifting(10), drifting(14), results.WithinNoise, results.Inconclusive},
-		{"one round after an early stop", base, side(1, 1, 50), results.Worse, results.Fail},
-		{"one round on each side", side(1, 1, 10), side(1, 1, 50), results.NoiseUnknown, results.Inconclusive},
-		{"a tool error", base, side(1, 3, 10, withIncident(results.ToolError)), results.WithinNoise,
-			results.Inconclusive},
-		{"an interrupt", base, side(1, 3, 10, markInterrupted), results.WithinNoise, results.Inconclusive},
-		{"both skip a step", side(1, 3, 10, addSkippedStep), side(1, 3, 10, addSkippedStep), results.WithinNoise,
-			results.Inconclusive},
-		{"a metric is missing", side(1, 3, 10, addReads), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
-		{"an I/O error after a failed base", side(1, 3, 2000), side(1, 3, 2000, ioError), results.WithinNoise,
-			results.Fail},
-		{"an earlier regression", base, side(1, 3, 10, regressed), results.WithinNoise, results.Pass},
-		{"CPU contention in the new run", base, side(1, 3, 30, withSteal(.3)), results.Contended, results.Inconclusive},
-		{"CPU contention in both runs", side(1, 3, 10, withSteal(.3)), side(1, 3, 30, withSteal(.3)), results.Worse,
-			results.Fail},
-		{"timeouts count as slow", base, side(1, 3, 10, timedOut), results.Worse, results.Fail},
-		{"a step is missing", side(1, 3, 10, addExtraStep), side(1, 3, 10), results.WithinNoise, results.Inconclusive},
-		{"an I/O error", base, side(1, 3, 10, ioError), results.WithinNoise, results.Fail},
+		{"equal", base, side(10), results.Pass},
+		{"faster", base, side(5), results.Pass},
+		{"just above the threshold", base, side(12.2), results.Fail},
+		{"just below the threshold", base, side(11.8), results.Pass},
+		{"an erratic run is not forgiven", base, erratic, results.Fail},
+		{"one slow run of three", base, slices.Concat(side(10), side(30), side(10)), results.Pass},
+		{"timeouts count as slow", base, side(10, timedOut), results.Fail},
+		{"a tool error", base, side(10, withIncident(results.ToolError)), results.Inconclusive},
+		{"an interrupt", base, side(10, markInterrupted), results.Inconclusive},
+		{"an I/O error", base, side(10, withIncident(results.VolumeError)), results.Fail},
+		{"both skip a step", side(10, addSkippedStep), side(10, addSkippedStep), results.Inconclusive},
+		{"another workload", base, side(10, changeWorkload), results.Inconclusive},
+		{"a regression from another history", base, side(10, regressed), results.Pass},
+		{"CPU contention in the new run", base, side(30, withSteal(.3)), results.Inconclusive},
+		{"a disturbed base", side(10, withSteal(.3)), side(10), results.Inconclusive},
+		{"a disturbed run is left out of the base", slices.Concat(base, side(90, withSteal(.3))), side(20), results.Fail},
+		{"a failed base", side(2000), side(10), results.Inconclusive},
+		{"both fail", side(2000), side(2000), results.Fail},
 	} {
-		c := compareWithGate(t, test.base, test.changed)
-		if got := c.Changes[0]; got.Outcome != test.outcome || *c.Status != test.status {
-			t.Errorf("%s: got %s and %s, want %s and %s", test.name, got.Outcome, c.Status, test.outcome, test.status)
+		if c := compareWithGate(t, test.base, test.changed); *c.Status != test.want {
+			t.Errorf("%s: got %s, want %s", test.name, c.Status, test.want)
 		}
 	}
 }
@@ -106,7 +153,7 @@ func TestRegressionGate(t *testing.T) {
 // Two equal runs that measured only fsyncs do not pass the gate.
 func TestGateNeedsEvidence(t *testing.T) {
 	group := func(name string) Group { return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 10)))} }
-	c, err := New([]Group{group("a"), group("b")}, Options{Reference: "a", Threshold: new(.2)})
+	c, err := New([]Group{group("a"), group("b")}, Options{Reference: "a", Gated: true})
 	if err != nil || *c.Status != results.Inconclusive {
 		t.Errorf("got %+v, %v; want inconclusive", c, err)
 	}
@@ -114,21 +161,24 @@ func TestGateNeedsEvidence(t *testing.T) {
 
 func TestReferenceAmongMany(t *testing.T) {
 	group := func(name string, ms float64) Group {
-		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms)))}
+		return Group{Name: name, Runs: sources(runtest.Complete(newRun(t, name, latencies(5, ms))))}
 	}
-	o := Options{Reference: "b", Threshold: new(.2)}
-	c, err := New([]Group{group("a", 5), group("b", 10), group("c", 30)}, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var regressed []string
-	for _, change := range c.Changes {
-		if *change.Status == results.Fail {
-			regressed = append(regressed, change.Candidate)
+	regressedIn := func(c *Comparison) (names []string) {
+		for _, candidate := range c.Candidates[1:] {
+			if hasRegression(candidate.Gate.Changes) {
+				names = append(names, candidate.Name)
+			}
 		}
+		return names
 	}
-	if c.Candidates[0].Name != "b" || *c.Status != results.Fail || !slices.Equal(regressed, []string{"c"}) {
-		t.Errorf("got %+v, want a regression of c", c)
+	o := Options{Reference: "b", Gated: true}
+	c, err := New([]Group{group("a", 5), group("b", 10), group("c", 30)}, o)
+	if err != nil || c.Candidates[0].Name != "b" || *c.Status != results.Fail || !slices.Equal(regressedIn(c), []string{"c"}) {
+		t.Errorf("got %+v, %v; want a regression of c", c, err)
+	}
+	c, err = New([]Group{group("b", 10), group("c", 30)}, Options{Reference: "b"})
+	if err != nil || c.Status != nil || regressedIn(c) != nil {
+		t.Errorf("got %+v, %v; without a gate, a slower volume is no regression", c, err)
 	}
 	c, err = New([]Group{group("a", 5), group("b", 10), {Name: "none"}}, o)
 	if err != nil || *c.Status != results.Inconclusive {
@@ -140,72 +190,34 @@ func TestReferenceAmongMany(t *testing.T) {
 	}
 }
 
-// rateRun returns a run with a round of write IOPS for each value.
-func rateRun(t *testing.T, id string, values ...float64) []Source {
-	run := runtest.Empty(t)
-	run.ID = id
-	runtest.AddStep(run, "write-iops", runtest.Values(metrics.WriteIOPS, values...)...)
-	return sources(run)
-}
-
-// The threshold of a rate is a fraction of the base.
-func TestGateOnRates(t *testing.T) {
-	for iops, want := range map[float64]results.Status{2000: results.Pass, 810: results.Pass, 790: results.Fail} {
-		if c := compareWithGate(t, rateRun(t, "a", 990, 1000, 1010), rateRun(t, "b", iops-9, iops, iops+9)); *c.Status != want {
-			t.Errorf("from 1000 to %v IOPS: got %s, want %s", iops, c.Status, want)
+// A rate that the probe's own CPU use may have limited is no exception to the user's percentage.
+func TestGateOnCPUBoundRate(t *testing.T) {
+	rateRun := func(id string, values ...float64) []Source {
+		run := runtest.Empty(t)
+		run.ID = id
+		runtest.AddStep(run, "write-iops", runtest.Values(metrics.WriteIOPS, values...)...)
+		for i := range values {
+			run.Rounds[i].System.CPU = &measure.CPU{Busy: 0.35, Own: 0.35}
 		}
+		return sources(run)
 	}
-}
-
-// A change just beyond the printed smallest one is detected, and one just short of it is not.
-func TestDetectable(t *testing.T) {
-	change := func(factor float64) results.Change {
-		return changesBetween("b", rateRun(t, "a", 900, 1000, 1100), rateRun(t, "b", 900*factor, 1000*factor, 1100*factor))[0]
-	}
-	// The logarithms have a deviation of 0.1004, so the margin is 2.776 × 0.1004 × √(2/3) = 0.2276.
-	detectable := *change(1).Detectable
-	if want := 1 - math.Exp(-0.2276); math.Abs(detectable-want) > 0.001 {
-		t.Fatalf("detectable change = %.4f, want %.4f", detectable, want)
-	}
-	below, above := change(1.01-detectable), change(0.99-detectable)
-	if below.Outcome != results.WithinNoise || above.Outcome != results.Worse {
-		t.Errorf("outcomes around the detectable change: %s and %s", below.Outcome, above.Outcome)
+	c := compareWithGate(t, rateRun("a", 14_000, 32_700, 34_200), rateRun("b", 15_000, 15_100, 15_200))
+	if *c.Status != results.Fail {
+		t.Errorf("got %s, want a failure", c.Status)
 	}
 }
 
 func TestComparedMetrics(t *testing.T) {
 	for file, want := range map[string][]string{
-		"check":   {"fsync.p50", "write_iops", "write_throughput", "read_throughput"},
+		"check":   {"headroom", "fsync.p50", "write_iops", "write_throughput", "read_throughput"},
 		"cluster": {"publish_ack.p50", "erase.p50 (nats-0)", "erase.p50 (nats-1)", "erase.p50 (nats-2)"},
 	} {
-		side := sources(runtest.Read(t, "../../docs/samples/"+file+".json.zst"))
 		var got []string
-		for _, c := range changesBetween("new", side, side) {
-			got = append(got, c.Name)
+		for _, v := range NewEntry(runtest.Read(t, "../../docs/samples/"+file+".json.zst"), "").Values {
+			got = append(got, v.Name)
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: compared %q, want %q", file, got, want)
-		}
-	}
-}
-
-// Noise in a rate that the CPUs limit does not break a build, but a clear drop does.
-func TestGateOnCPUBoundRate(t *testing.T) {
-	for _, test := range []struct {
-		own  float64
-		iops []float64
-		want results.Status
-	}{
-		{0.35, []float64{23800, 24800, 36500}, results.Pass},
-		{0.1, []float64{23800, 24800, 36500}, results.Inconclusive},
-		{0.35, []float64{15000, 15100, 15200}, results.Fail},
-	} {
-		changed := rateRun(t, "b", test.iops...)
-		for i := range test.iops {
-			changed[0].Run.Rounds[i].System.CPU = &measure.CPU{Busy: test.own, Own: test.own}
-		}
-		if c := compareWithGate(t, rateRun(t, "a", 26100, 32700, 34200), changed); *c.Status != test.want {
-			t.Errorf("%+v: got %s", test, c.Status)
 		}
 	}
 }

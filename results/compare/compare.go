@@ -1,5 +1,6 @@
 // Package compare compares groups of runs. Each group is a candidate with a verdict and key
-// metrics. The candidates are ranked, or tested for changes against one of them.
+// metrics. The candidates are ranked, or tested for changes against one of them. A History tests a new run against
+// the earlier runs of its volume.
 package compare
 
 import (
@@ -11,7 +12,7 @@ import (
 )
 
 // schemaVersion is the version of a comparison's JSON encoding.
-const schemaVersion = 5
+const schemaVersion = 6
 
 // Comparison is the result of comparing any number of candidates.
 type Comparison struct {
@@ -29,10 +30,8 @@ type Comparison struct {
 	Candidates []*Candidate `json:"candidates"`
 	// MixedWorkloads reports that the candidates ran different workloads, so that their verdicts
 	// and headrooms are not comparable.
-	MixedWorkloads bool `json:"mixed_workloads,omitempty"`
-	// Changes has the compared metrics of each candidate.
-	Changes     []results.Change     `json:"changes,omitempty"`
-	Differences []results.Difference `json:"differences,omitempty"`
+	MixedWorkloads bool         `json:"mixed_workloads,omitempty"`
+	Differences    []Difference `json:"differences,omitempty"`
 	// Warnings and Hints are set by the caller.
 	Warnings []string `json:"warnings,omitempty"`
 	Hints    []Hint   `json:"hints,omitempty"`
@@ -40,10 +39,6 @@ type Comparison struct {
 
 // HasReference reports whether the candidates are tested against a reference, rather than only ranked.
 func (c *Comparison) HasReference() bool { return c.Reference != "" }
-
-// HasGate reports whether the comparison is a regression gate: it fails if a metric is worse than in the
-// reference by more than Threshold.
-func (c *Comparison) HasGate() bool { return c.Threshold != nil }
 
 // Hint is a command that the user may want to run next.
 type Hint struct {
@@ -59,6 +54,9 @@ type Group struct {
 	// Reason explains why a result is missing, and Fix how to get one.
 	Reason string `json:"reason,omitempty"`
 	Fix    string `json:"fix,omitempty"`
+	// Gate is the comparison with the group's history, if the caller sets it. With a reference, New sets it to the
+	// comparison with that.
+	Gate *results.Gate `json:"gate,omitempty"`
 }
 
 // Source is a run and where it came from.
@@ -89,8 +87,9 @@ type Options struct {
 	Tool results.Tool
 	// Reference names the group that all others are tested against.
 	Reference string
-	// Threshold enables the regression gate: a metric that is worse than in the
-	// reference by more than this fraction (0.2 is 20%) is a regression.
+	// Gated makes the comparison with the reference a regression gate, which has a status.
+	Gated bool
+	// Threshold is the user's fraction by which a metric may be worse; 0.2 is 20%. It is nil for the default rule.
 	Threshold *float64
 }
 
@@ -103,14 +102,14 @@ func New(groups []Group, o Options) (*Comparison, error) {
 		return nil, err
 	}
 	c := newComparison(groups, o)
-	evaluateAll(c.Candidates)
+	inParallel(len(c.Candidates), func(i int) { c.Candidates[i].evaluate() })
 	slices.SortStableFunc(c.Candidates, byRank)
 	includeNonessential := c.HasReference() // the volumes of a ranking are expected to differ in those settings
 	c.Differences = differences(groups, includeNonessential)
 	_, workloadCount := workloadNumbers(allRuns(groups))
 	c.MixedWorkloads = workloadCount > 1
 	if c.HasReference() {
-		return c, c.testAgainstReference()
+		return c, c.testAgainstReference(o.Gated)
 	}
 	c.recommend()
 	return c, nil
@@ -122,11 +121,7 @@ func newComparison(groups []Group, o Options) *Comparison {
 	for _, g := range groups {
 		g.Runs = slices.Clone(g.Runs)
 		for i, s := range g.Runs {
-			// A run's comparison with its own baseline is no property of the volume, so evaluate a copy
-			// without it.
-			run := *s.Run
-			run.Baseline = nil
-			g.Runs[i].Run = &run
+			g.Runs[i].Run = withoutGate(s.Run)
 		}
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
@@ -157,12 +152,12 @@ func checkDistinct(groups []Group) error {
 // the worst candidate instead of the best.
 func (c *Comparison) RequireAll() {
 	for _, candidate := range c.Candidates {
-		c.Status = new(max(*c.Status, candidate.GateStatus()))
+		c.Status = new(max(*c.Status, candidate.OverallStatus()))
 	}
 }
 
-// GateStatus returns the candidate's verdict, or at best Inconclusive if any of its results is missing.
-func (c *Candidate) GateStatus() results.Status {
+// VerdictStatus returns the candidate's verdict, or at best Inconclusive if any of its results is missing.
+func (c *Candidate) VerdictStatus() results.Status {
 	lacksSomeResult := c.Reason != ""
 	switch {
 	case !c.HasResult():
@@ -171,4 +166,12 @@ func (c *Candidate) GateStatus() results.Status {
 		return max(*c.Verdict, results.Inconclusive)
 	}
 	return *c.Verdict
+}
+
+// OverallStatus returns the worse of VerdictStatus and the status of the candidate's gate.
+func (c *Candidate) OverallStatus() results.Status {
+	if c.Gate == nil {
+		return c.VerdictStatus()
+	}
+	return max(c.VerdictStatus(), c.Gate.Status)
 }

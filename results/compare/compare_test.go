@@ -3,7 +3,6 @@ package compare
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
-	"storebench/results/evaluate"
 	"storebench/results/measure"
 	"storebench/results/system"
 )
@@ -70,6 +68,16 @@ func withIOPS(t *testing.T, iops float64) func(*results.Run) {
 			run.Thresholds = append(run.Thresholds, runtest.Threshold(t, text, profiles.LevelFail))
 		}
 		runtest.Complete(run)
+	}
+}
+
+// withHeadroom returns an edit that completes a run, with a slowest block write that gives it a headroom.
+func withHeadroom(t *testing.T, headroom float64) func(*results.Run) {
+	return func(run *results.Run) {
+		const failsAt = 2500 * time.Millisecond
+		slowest := time.Duration(float64(failsAt) / headroom)
+		runtest.AddStep(run, "writes", runtest.LatenciesOf(metrics.BlockWrite, runtest.Ops(10, slowest)))
+		withIOPS(t, 1e5)(run)
 	}
 }
 
@@ -144,8 +152,8 @@ func TestRanking(t *testing.T) {
 
 func TestRankingReportsTies(t *testing.T) {
 	var groups []Group
-	for name, iops := range map[string]float64{"first": 3000, "close": 2900, "behind": 2000} {
-		groups = append(groups, Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 1), withIOPS(t, iops)))})
+	for name, headroom := range map[string]float64{"first": 15, "close": 12.1, "behind": 11.9} {
+		groups = append(groups, Group{Name: name, Runs: sources(newRun(t, name, latencies(5, 1), withHeadroom(t, headroom)))})
 	}
 	c, err := New(groups, Options{})
 	if err != nil {
@@ -203,56 +211,16 @@ func TestDifferences(t *testing.T) {
 	groups := Sides(sources(newRun(t, "a", nil)), sources(newRun(t, "b", nil, func(run *results.Run) {
 		run.Volume.FileSystem, run.Profile.Version, run.Workload.Streams[0].Size = "xfs", 2, 8<<10
 	})))
-	differs := func(setting, base, changed string) results.Difference {
-		return results.Difference{Setting: setting, Values: map[string][]string{base: {"base"}, changed: {"new"}}}
+	differs := func(setting, base, changed string) Difference {
+		return Difference{Setting: setting, Values: map[string][]string{base: {"base"}, changed: {"new"}}}
 	}
 	version, size := differs("profile version", "0", "2"), differs("streams.size", "1KiB", "8KiB")
-	for detailed, want := range map[bool][]results.Difference{
+	for detailed, want := range map[bool][]Difference{
 		false: {version, size},
 		true:  {differs("file system", "ext4", "xfs"), version, size},
 	} {
 		if diff := cmp.Diff(want, differences(groups, detailed)); diff != "" {
 			t.Errorf("detailed %v (-want +got):\n%s", detailed, diff)
-		}
-	}
-}
-
-func TestBaseline(t *testing.T) {
-	baseline := &Baseline{Run: newRun(t, "a", latencies(5, 10)), Threshold: .2}
-	for _, test := range []struct {
-		name string
-		run  *results.Run
-		want results.Status
-	}{
-		{"as fast", newRun(t, "b", latencies(5, 10)), results.Pass},
-		{"slower", newRun(t, "b", latencies(15, 20)), results.Fail},
-		{"slower in noisy rounds", newRun(t, "b", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 40))), results.Inconclusive},
-		{"a step without a baseline", newRun(t, "b", latencies(5, 10), addExtraStep), results.Inconclusive},
-		{"no data", newRun(t, "b", nil), results.Inconclusive},
-	} {
-		baseline.Apply(test.run)
-		if v := evaluate.Run(test.run); v.MeasuredStatus() != test.want || test.run.Baseline.Status != test.want {
-			t.Errorf("%s: verdict %s, want %s; baseline %+v", test.name, v.MeasuredStatus(), test.want, test.run.Baseline)
-		}
-	}
-}
-
-func TestBaselineFits(t *testing.T) {
-	for want, edit := range map[string]func(*results.Run){
-		"<nil>":                          func(run *results.Run) { run.Host.Kernel = "6.13" },
-		"CPU count is 0, was 8":          func(run *results.Run) { run.Host.CPUs = 8 },
-		"--concurrency is 1, was 8":      func(run *results.Run) { run.Concurrency = 8 },
-		"streams.rate is 1000, was 5000": changeWorkload,
-		"streams[1].rate is none, was 5": addGroup(5),
-		"not a completed check":          markInterrupted,
-		"size is 1KiB, was 1MiB":         func(run *results.Run) { run.Workload.Streams[0].Size = 1 << 20 },
-		"retention is none, was workqueue": func(run *results.Run) {
-			run.Workload.Streams[0].Config.Retention = workload.RetentionWorkQueue
-		},
-	} {
-		baseline := &Baseline{Run: newRun(t, "a", nil, edit)}
-		if err := baseline.CheckCompatible(newRun(t, "b", nil)); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

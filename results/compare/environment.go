@@ -12,32 +12,37 @@ import (
 	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
+	"storebench/results/system"
 )
 
-// setting is something other than the volume's speed that can make runs differ.
-type setting struct {
-	name string
-	// essential settings must match between a check and its baseline. A ranking reports only
-	// these, because its volumes are expected to differ in the others.
-	essential bool
-	value     func(*results.Run) any
+// Setting is something other than the volume's speed that can make runs differ.
+type Setting struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+	// Essential settings must match between a check and its baseline. A ranking reports only these, because its
+	// volumes are expected to differ in the others.
+	Essential bool `json:"essential,omitempty"`
 }
 
-// get returns the setting's value in run as text.
-func (s setting) get(run *results.Run) string { return cmp.Or(fmt.Sprint(s.value(run)), "none") }
+// noValue is the value of a setting that is empty, or that a run does not have.
+const noValue = "none"
 
-// settings are compared between runs, to report differences and to validate a baseline. settingsOf adds the
-// fields of the workloads. Each row has the name, whether the setting is essential, and how to read it.
-var settings = []setting{
+// fixedSettings are those of every run. Each row has the name, whether the setting is essential, and how to read it.
+var fixedSettings = []struct {
+	name      string
+	essential bool
+	value     func(*results.Run) any
+}{
 	{"file system", false, func(r *results.Run) any { return r.Volume.FileSystem }},
 	{"mount options", false, func(r *results.Run) any { return strings.Join(r.Volume.MountOptions, ",") }},
 	{"device", false, func(r *results.Run) any { return r.Volume.Device.Name }},
 	{"durability", false, func(r *results.Run) any { return r.Volume.Durability.State }},
+	{"cgroup I/O limit", false, ioLimits}, // a new limit is a regression of the volume
 	{"platform", true, func(r *results.Run) any { return r.Host.OS + "/" + r.Host.Arch }},
 	{"kernel", false, func(r *results.Run) any { return r.Host.Kernel }},
 	{"CPU count", true, func(r *results.Run) any { return r.Host.CPUs }},
 	{"memory", false, func(r *results.Run) any { return units.Size(r.Host.Memory).Human() }},
-	{"cgroup limit", true, cgroupLimits},
+	{"cgroup limit", true, cpuAndMemoryLimits},
 	{"nats-server", false, func(r *results.Run) any { return cmp.Or(r.Workload.Server.Version, r.Tool.NATSServer) }},
 	{"test cluster nats-server", false, func(r *results.Run) any { return testCluster(r).Server }},
 	{"test cluster peer storage", false, func(r *results.Run) any {
@@ -49,7 +54,7 @@ var settings = []setting{
 	{"storebench", false, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", true, func(r *results.Run) any { return r.Profile.Name }},
 	{"profile version", true, func(r *results.Run) any { return r.Profile.Version }},
-	{"--duration", false, func(r *results.Run) any { return r.Profile.Duration }},
+	{"--duration", true, func(r *results.Run) any { return r.Profile.Duration }}, // a max grows with it
 	{"--concurrency", true, func(r *results.Run) any { return r.Concurrency }},
 	{"--skip", true, func(r *results.Run) any { return strings.Join(r.SkippedSteps(), ",") }},
 }
@@ -59,21 +64,55 @@ func testCluster(r *results.Run) *results.TestCluster {
 	return cmp.Or(r.TestCluster, &results.TestCluster{})
 }
 
-// settingsOf returns the fixed settings, followed by an essential setting for each field that the workload of
-// any of the runs has. The added settings have values only for these runs.
-func settingsOf(runs ...*results.Run) []setting {
-	fieldsByRun := map[*results.Run]map[string]string{}
-	fieldNames := map[string]string{} // only its keys matter
-	for _, run := range runs {
-		fieldsByRun[run] = workloadSettings(run.Workload)
-		maps.Copy(fieldNames, fieldsByRun[run])
+// settingsOf returns the fixed settings of a run, followed by an essential setting for each field of its workload.
+func settingsOf(run *results.Run) (all []Setting) {
+	for _, s := range fixedSettings {
+		all = append(all, Setting{s.name, cmp.Or(fmt.Sprint(s.value(run)), noValue), s.essential})
 	}
-	all := slices.Clone(settings)
-	for _, name := range slices.Sorted(maps.Keys(fieldNames)) {
-		value := func(r *results.Run) any { return fieldsByRun[r][name] }
-		all = append(all, setting{name: name, essential: true, value: value})
+	fields := workloadSettings(run.Workload)
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		all = append(all, Setting{Name: name, Value: cmp.Or(fields[name], noValue), Essential: true})
 	}
 	return all
+}
+
+// essential returns the essential settings among all.
+func essential(all []Setting) []Setting {
+	return slices.DeleteFunc(slices.Clone(all), func(s Setting) bool { return !s.Essential })
+}
+
+// settingValue returns the value of the setting with a name.
+func settingValue(all []Setting, name string) string {
+	for _, s := range all {
+		if s.Name == name {
+			return s.Value
+		}
+	}
+	return noValue
+}
+
+// settingNames returns each name in the settings once, in order of first appearance.
+func settingNames(all []Setting) (names []string) {
+	for _, same := range results.GroupBy(all, func(s Setting) string { return s.Name }) {
+		names = append(names, same[0].Name)
+	}
+	return names
+}
+
+// changedSettings returns the settings whose values differ between two runs.
+func changedSettings(was, now []Setting) (changed []results.SettingChange) {
+	for _, name := range settingNames(slices.Concat(now, was)) {
+		change := results.SettingChange{Setting: name, Was: settingValue(was, name), Now: settingValue(now, name)}
+		if change.Was != change.Now {
+			changed = append(changed, change)
+		}
+	}
+	return changed
+}
+
+// isComparable reports whether two runs agree in every essential setting.
+func isComparable(a, b Entry) bool {
+	return slices.EqualFunc(a.Settings, b.Settings, func(x, y Setting) bool { return !x.Essential || x == y })
 }
 
 // effectiveWorkload returns a copy of w with its defaults filled in, and without the fields that do not
@@ -137,12 +176,9 @@ func flatten(fields map[string]string, path string, node any) {
 	}
 }
 
-// cgroupLimits formats the CPU, memory and I/O limits of a run's cgroup.
-func cgroupLimits(run *results.Run) any {
-	limits := run.Host.Limits
-	if limits == nil {
-		return ""
-	}
+// cpuAndMemoryLimits formats those limits of a run's cgroup.
+func cpuAndMemoryLimits(run *results.Run) any {
+	limits := cmp.Or(run.Host.Limits, &system.Limits{})
 	var items []string
 	if limits.CPUs > 0 {
 		items = append(items, fmt.Sprintf("%.3g CPUs", limits.CPUs))
@@ -150,27 +186,47 @@ func cgroupLimits(run *results.Run) any {
 	if limits.Memory > 0 {
 		items = append(items, units.Size(limits.Memory).Human())
 	}
-	for _, l := range limits.IO {
-		items = append(items, l.String())
+	return strings.Join(items, ", ")
+}
+
+// ioLimits formats the I/O limits of a run's cgroup.
+func ioLimits(run *results.Run) any {
+	var items []string
+	for _, limit := range cmp.Or(run.Host.Limits, &system.Limits{}).IO {
+		items = append(items, limit.String())
 	}
 	return strings.Join(items, ", ")
 }
 
+// Difference is a setting in which the candidates of a comparison differ.
+type Difference struct {
+	Setting string `json:"setting"`
+	// Values maps each value of the setting to the candidates that have a run with this value.
+	Values map[string][]string `json:"values"`
+}
+
 // differences returns the settings in which the runs of groups differ. It compares only the essential
 // settings, unless includeNonessential is set.
-func differences(groups []Group, includeNonessential bool) (found []results.Difference) {
-	for _, s := range settingsOf(allRuns(groups)...) {
-		if !s.essential && !includeNonessential {
-			continue
-		}
+func differences(groups []Group, includeNonessential bool) (found []Difference) {
+	byRun := map[*results.Run][]Setting{}
+	var compared []Setting
+	for _, run := range allRuns(groups) {
+		byRun[run] = settingsOf(run)
+		compared = append(compared, byRun[run]...)
+	}
+	if !includeNonessential {
+		compared = essential(compared)
+	}
+	for _, name := range settingNames(compared) {
+		valueOf := func(run *results.Run) string { return settingValue(byRun[run], name) }
 		values := map[string][]string{} // the names of the groups that have each value
 		for _, g := range groups {
-			for _, value := range distinctValues(runsOf(g.Runs), s.get) {
+			for _, value := range distinctValues(runsOf(g.Runs), valueOf) {
 				values[value] = append(values[value], g.Name)
 			}
 		}
 		if len(values) > 1 {
-			found = append(found, results.Difference{Setting: s.name, Values: values})
+			found = append(found, Difference{Setting: name, Values: values})
 		}
 	}
 	return found

@@ -44,7 +44,7 @@ func TestWorstRunDecides(t *testing.T) {
 	}
 }
 
-// The gate passes no run without a verdict, and one failed run of the base does not excuse a failure.
+// The gate passes no run without a verdict, and a failed base does not excuse a failure.
 func TestGateFollowsVerdicts(t *testing.T) {
 	ids := 0
 	run := func(backlog, steal float64) *results.Run {
@@ -65,7 +65,7 @@ func TestGateFollowsVerdicts(t *testing.T) {
 		"unchanged":             {sources(run(keptUp, 0)), sources(run(keptUp, 0)), results.Pass},
 		"undecided":             {sources(run(keptUp, 0)), sources(run(fellBehind, 0.25)), results.Inconclusive},
 		"one base run failed":   {sources(run(keptUp, 0), run(fellBehind, 0)), sources(run(fellBehind, 0)), results.Fail},
-		"every base run failed": {sources(run(fellBehind, 0)), sources(run(fellBehind, 0)), results.Pass},
+		"every base run failed": {sources(run(fellBehind, 0)), sources(run(fellBehind, 0)), results.Fail},
 	} {
 		if c := compareWithGate(t, tt.base, tt.changed); *c.Status != tt.want {
 			t.Errorf("%s: %v, want %v", name, c.Status, tt.want)

@@ -37,7 +37,7 @@ func TestRun(t *testing.T) {
 		}
 	}
 	baseline := func(status results.Status) edit {
-		return func(run *results.Run) { run.Baseline = &results.Baseline{Status: status} }
+		return func(run *results.Run) { run.Gate = &results.Gate{Status: status} }
 	}
 	slowRound := latencies(ops(1000, 50*ms))
 	var (
@@ -87,8 +87,8 @@ func TestRun(t *testing.T) {
 		{"no thresholds, volume not durable", []edit{noThresholds, notDurable}, fail, []string{"durable failed"}},
 		{"an empty run", []edit{func(run *results.Run) { *run = results.Run{} }}, pass, nil},
 		{"as fast as the baseline", []edit{baseline(pass)}, pass, []string{passed}},
-		{"slower than the baseline", []edit{baseline(fail)}, fail, []string{"baseline failed", passed}},
-		{"maybe slower", []edit{baseline(inconclusive)}, inconclusive, []string{"baseline inconclusive", passed}},
+		{"slower than the baseline", []edit{baseline(fail)}, fail, []string{"regression failed", passed}},
+		{"maybe slower", []edit{baseline(inconclusive)}, inconclusive, []string{"regression inconclusive", passed}},
 
 		{"a warning", []edit{warning, slow}, warn, []string{"fsync.p99 warned"}},
 		{"a warning that stays undecided", []edit{warning, few, threshold("fsync.max < 2s")}, warn,

@@ -78,7 +78,7 @@ const (
 	RuleSpace        Rule = "free-space"
 	RuleStorageLimit Rule = "storage-limit"
 	RuleFullLoad     Rule = "full-load"
-	RuleBaseline     Rule = "baseline"
+	RuleRegression   Rule = "regression"
 	RulePlatform     Rule = "platform"
 	// RuleRecommended requires a plan to find a load that the volume sustains.
 	RuleRecommended Rule = "load-recommended"
@@ -264,6 +264,7 @@ const (
 	rankRunRule    // a hang, for example, explains every slow operation
 	rankShortage   // a shortage of capacity explains a backlog and high latencies
 	rankOther
+	rankRegression // it only compares with other runs
 	rankUndecided
 )
 
@@ -274,6 +275,8 @@ func (f Finding) rank() int {
 		return rankDurability
 	case f.Outcome == Undecided, f.Outcome == Skipped:
 		return rankUndecided
+	case f.Rule == RuleRegression:
+		return rankRegression
 	case !f.IsThreshold() && !f.IsIncident(results.Aborted):
 		return rankRunRule
 	case f.AboutCapacity() && f.Metric() != metrics.Backlog && f.valueMisses():

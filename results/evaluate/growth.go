@@ -185,25 +185,25 @@ func (g *growth) startup(metric metrics.Metric, factor float64) float64 {
 	return bytes
 }
 
+// The range of the factors that growthUntil searches.
+const minGrowth, maxGrowth = 1e-6, 1e6
+
 // growthUntil returns the factor nearest to 1 from which misses is true. It returns +Inf if no higher rate
 // misses, and 0 if every lower rate does.
 //
 // It takes small steps before it bisects, because a higher rate can need less: a small stream has no cold
 // reads once it stays in the page cache.
 func growthUntil(misses func(factor float64) bool) float64 {
-	const (
-		minFactor, maxFactor = 1e-6, 1e6
-		step                 = 1.25
-	)
+	const step = 1.25
 	if misses(1) {
-		for high := 1.0; high > minFactor; high /= step {
+		for high := 1.0; high > minGrowth; high /= step {
 			if !misses(high / step) {
 				return workload.Bisect(high/step, high, misses)
 			}
 		}
 		return 0
 	}
-	for low := 1.0; low < maxFactor; low *= step {
+	for low := 1.0; low < maxGrowth; low *= step {
 		if misses(low * step) {
 			return workload.Bisect(low, low*step, misses)
 		}

@@ -46,8 +46,37 @@ func TestHeadroomOfBlockWritesEndsAtWarning(t *testing.T) {
 }
 
 func TestRegressionKeepsHeadroom(t *testing.T) {
-	if v := Run(readRecorded(t, "../../docs/samples/regression.json.zst")); v.Status != results.Fail || v.Headroom == nil {
+	run := readRecorded(t, "../testdata/corpus/healthy.json.zst")
+	run.Gate = &results.Gate{Status: results.Fail}
+	if v := Run(run); v.Status != results.Fail || v.Headroom == nil {
 		t.Errorf("%v with the headroom %+v, want a failure with one", v.Status, v.Headroom)
+	}
+}
+
+func TestSpeedHeadroom(t *testing.T) {
+	speedOf := func(run *results.Run) float64 { return SpeedHeadroomOf(run, Run(run)).Ratio }
+	healthy := readRecorded(t, "../testdata/corpus/healthy.json.zst")
+	want := Run(healthy).Headroom.Ratio
+	if got := speedOf(healthy); got != want {
+		t.Errorf("healthy: %v, want %v", got, want)
+	}
+
+	// The verdict has no headroom, and its other resources are unchanged.
+	longest := healthy.Rounds.Readings(metrics.BlockWrite).Merged().Max()
+	if got := speedOf(worsened(healthy, metrics.BlockWrite, 1.5/longest)); got != 1 {
+		t.Errorf("with a write of 1.5 s: %v, want 1", got)
+	}
+
+	slowWrite := worsened(healthy, metrics.BlockWrite, 0.5/longest)
+	got := SpeedHeadroomOf(slowWrite, Run(slowWrite))
+	if math.Abs(got.Ratio-2) > 0.05 || got.WithoutTails != SpeedHeadroomOf(healthy, Run(healthy)).WithoutTails {
+		t.Errorf("with a write of 0.5 s: %+v, want 2, and no change without tails", got)
+	}
+
+	full := readRecorded(t, "../testdata/corpus/healthy.json.zst")
+	full.Workload.Streams[0].Config.MaxBytes = 1 << 40
+	if v := Run(full); !v.Has(RuleSpace) || speedOf(full) <= 1 {
+		t.Errorf("with too little space: %v and %v, want a failure that does not count", v.Status, speedOf(full))
 	}
 }
 

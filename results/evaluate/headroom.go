@@ -106,6 +106,42 @@ func overallHeadroom(run *results.Run, resources []Headroom, findings []Finding)
 	return scarcest
 }
 
+// SpeedHeadroom is the headroom that the speed of a volume gives, by which runs are compared. It differs from
+// Verdict.Headroom in two ways: free space and storage limits do not count, and a run in which the workload caused a
+// warning or a failure has a headroom of at most 1, rather than none.
+type SpeedHeadroom struct {
+	Ratio float64
+	// WithoutTails is the ratio by the resources other than tail latencies, which a few slow operations set. It is at
+	// least Ratio, and finite.
+	WithoutTails float64
+}
+
+// SpeedHeadroomOf returns the SpeedHeadroom of a run with its verdict. It returns nil for a running cluster, and if
+// the run measured too little.
+func SpeedHeadroomOf(run *results.Run, v Verdict) *SpeedHeadroom {
+	speed := &SpeedHeadroom{Ratio: maxGrowth, WithoutTails: maxGrowth}
+	for _, h := range v.Resources {
+		if h.Resource == FreeSpace || h.Resource == StorageLimit {
+			continue
+		}
+		speed.Ratio = min(speed.Ratio, h.Ratio)
+		if !h.Resource.Is(metrics.Histogram) {
+			speed.WithoutTails = min(speed.WithoutTails, h.Ratio)
+		}
+	}
+	for _, f := range v.With(Warned, Failed) {
+		missedUnderLoad := f.IsThreshold() && DependsOnLoad(run, f)
+		if missedUnderLoad || f.Rule == RuleStalls {
+			speed.Ratio = min(speed.Ratio, 1)
+		}
+	}
+	known := speed.Ratio <= 1 || (len(v.Resources) > 0 && hasMainResources(run, v.Findings))
+	if run.ChecksCluster() || !known {
+		return nil
+	}
+	return speed
+}
+
 // IsShortage reports whether f is about one of the resources, and that is expected to pass at a lower rate.
 func (f Finding) IsShortage(resources []Headroom) bool {
 	resource := f.Metric()
@@ -123,7 +159,7 @@ func (f Finding) IsShortage(resources []Headroom) bool {
 // hidesHeadroom reports whether a problem other than a shortage leaves open which rate would pass.
 func hidesHeadroom(run *results.Run, f Finding, overloaded bool) bool {
 	switch {
-	case f.Rule == RuleBaseline: // it is about another run
+	case f.Rule == RuleRegression: // it is about other runs
 		return false
 	case f.Outcome == Failed, f.Outcome == Inconclusive: // slow fsyncs fail any load, and a backlog hides the demand
 		return true

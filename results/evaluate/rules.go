@@ -17,19 +17,28 @@ func applyRules(run *results.Run) []Finding {
 	if !run.ChecksCluster() && !run.Host.Qualifies() {
 		return append(findings, Finding{Rule: RulePlatform, Outcome: Inconclusive})
 	}
-	if b := run.Baseline; b != nil && b.Status != results.Pass {
-		outcome := Inconclusive
-		if b.Status == results.Fail {
-			outcome = Failed
-		}
-		findings = append(findings, Finding{Rule: RuleBaseline, Outcome: outcome})
-	}
+	findings = append(findings, regression(run)...)
 	if !run.ChecksCluster() {
 		for _, rule := range volumeRules {
 			findings = append(findings, rule(run)...)
 		}
 	}
 	return append(findings, storageLimits(run)...)
+}
+
+// regression returns a finding for a regression gate that did not pass.
+func regression(run *results.Run) []Finding {
+	if run.Gate == nil || run.Gate.Status == results.Pass {
+		return nil
+	}
+	f := Finding{Rule: RuleRegression, Outcome: Inconclusive}
+	switch run.Gate.Status {
+	case results.Fail:
+		f.Outcome = Failed
+	case results.Warn:
+		f.Outcome = Warned
+	}
+	return []Finding{f}
 }
 
 // Incidents returns a finding for each of the incidents that affects the verdict of run.

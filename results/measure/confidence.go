@@ -5,7 +5,6 @@ import (
 
 	"github.com/aclements/go-moremath/mathx"
 	moremath "github.com/aclements/go-moremath/stats"
-	"github.com/montanaflynn/stats"
 )
 
 // confidence is the one-sided level of reported intervals, which makes them 95% intervals.
@@ -62,21 +61,4 @@ func (d beta) quantile(p float64) float64 {
 	mean := d.a / (d.a + d.b)
 	variance := mean * (1 - mean) / (d.a + d.b + 1)
 	return moremath.NormalDist{Mu: mean, Sigma: math.Sqrt(variance)}.InvCDF(p)
-}
-
-// DifferenceMargin returns the half-width of the 95% interval for the difference between the means of a and
-// b, from Student's two-sample t-test with pooled variance. The margin is infinite if a or b is empty, or if
-// they have fewer than three values together.
-func DifferenceMargin(a, b []float64) float64 {
-	countA, countB := float64(len(a)), float64(len(b))
-	degreesOfFreedom := countA + countB - 2
-	varianceA, errA := stats.PopulationVariance(a)
-	varianceB, errB := stats.PopulationVariance(b)
-	if errA != nil || errB != nil || degreesOfFreedom < 1 {
-		return math.Inf(1)
-	}
-	pooledVariance := (countA*varianceA + countB*varianceB) / degreesOfFreedom
-	standardError := math.Sqrt(pooledVariance * (1/countA + 1/countB))
-	criticalValue := moremath.InvCDF(moremath.TDist{V: degreesOfFreedom})(confidence)
-	return criticalValue * standardError
 }

@@ -39,13 +39,3 @@ func TestFractionAbove(t *testing.T) {
 		}
 	}
 }
-
-func TestDifferenceMargin(t *testing.T) {
-	want := 2.77645 * math.Sqrt(2.5*2/3) // t of 4 degrees of freedom, variances 1 and 4
-	if got := DifferenceMargin([]float64{1, 2, 3}, []float64{10, 12, 14}); math.Abs(got-want) > 1e-4 {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	if got := DifferenceMargin([]float64{1}, []float64{2}); !math.IsInf(got, 1) {
-		t.Errorf("margin of two single values = %v, want infinity", got)
-	}
-}

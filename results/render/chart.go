@@ -2,8 +2,10 @@ package render
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"storebench/internal/page"
 	"storebench/internal/units"
@@ -47,6 +49,7 @@ const (
 	bySeconds    xKind = "seconds"    // seconds since the start of a round
 	byLoad       xKind = "load"       // logarithmic, with a tick at each point
 	byRound      xKind = "round"      // linear, with a tick at each point
+	byDate       xKind = "date"       // Unix time in seconds
 )
 
 // series is one line of a chart. X ascends, and a nil in Y breaks the line.
@@ -109,7 +112,9 @@ const (
 // add appends a point. It ignores a point whose x is not finite or does not ascend. A y that is not finite
 // breaks the line.
 func (s *series) add(x, y float64) {
-	x = roundForJSON(x, xDigits)
+	if x != math.Trunc(x) { // a Unix time has more digits
+		x = roundForJSON(x, xDigits)
+	}
 	ascends := len(s.X) == 0 || x > s.X[len(s.X)-1]
 	if !measure.IsFinite(x) || !ascends {
 		return
@@ -247,6 +252,8 @@ func (c *chart) formatX(x float64) string {
 		return withDetail(page.Clock(c.Time.Origin.Add(units.FromSeconds(x))), formatSeconds(x))
 	case bySeconds:
 		return formatSeconds(x)
+	case byDate:
+		return formatMinute(time.Unix(int64(x), 0))
 	}
 	return formatCount(x)
 }

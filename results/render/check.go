@@ -75,7 +75,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	p.Lines.Add("Expect", r.describePromise())
 	p.Lines.Add("Headroom", r.describeHeadroom())
 	p.Lines.Add("Undecided", r.describeUndecided())
-	p.Lines.Add("Baseline", r.describeBaseline())
+	p.Lines.Add("Baseline", r.describeGate())
 	p.Lines = slices.Concat(p.Lines, r.explain().lines(), assumptionLines(r.Run.Assumptions), r.header())
 
 	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
@@ -90,7 +90,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	p.Lead, charts.Figure = r.figures(figures)
 	p.Parts = slices.Concat(
 		[]page.Part{latency, servers, charts, headroomPart(r.Verdict), thresholds, r.rulesPart()},
-		r.baselineParts(), r.optionalParts(figures),
+		r.gateParts(), r.optionalParts(figures),
 		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(noLoadSuffix))
 	return p
 }

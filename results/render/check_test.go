@@ -93,7 +93,7 @@ func TestRecordedRuns(t *testing.T) {
 func checkEachMetricOnce(t *testing.T, r Check) {
 	t.Helper()
 	text := outputWith(t, r, "text", Options{Detail: Full})
-	text = regexp.MustCompile(`(?s)\nBaseline of .*?\n\n`).ReplaceAllString(text, "\n") // it has the changes
+	text = regexp.MustCompile(`(?s)\nChanges from the baseline.*?\n\n`).ReplaceAllString(text, "\n") // it has the changes
 	for _, m := range r.Run.Rounds.Metrics() {
 		for _, subject := range r.Run.Rounds.Readings(m).Subjects() {
 			title := withDetail(m.Title(), subject)

@@ -102,9 +102,9 @@ func (c Comparison) page() page.Page {
 			problems = append(problems, candidate.Name+": "+problem)
 		}
 	}
-	p.Parts = []page.Part{
-		c.candidateTable(), page.BulletList("Problems", problems...), c.changeTable(), c.warningsPart(),
-	}
+	p.Parts = []page.Part{c.candidateTable(), page.BulletList("Problems", problems...)}
+	p.Parts = append(p.Parts, c.changeParts()...)
+	p.Parts = append(p.Parts, c.warningsPart())
 	for _, hint := range c.Hints {
 		p.Parts = append(p.Parts, page.Part{Title: hint.Purpose + ":", Code: hint.Command})
 	}
@@ -112,16 +112,57 @@ func (c Comparison) page() page.Page {
 	return p
 }
 
-// describeChange returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)".
-func describeChange(name string, change results.Change) string {
-	before, now := formatMedians(change)
-	return fmt.Sprintf("%s is %s, was %s (%s)", name, now, before, formatChange(change.Ratio))
+// scopeLines returns what a comparison compared, and the thresholds that a ranking could not decide.
+func (c Comparison) scopeLines() (lines page.Lines) {
+	var names, undecided []string
+	for _, candidate := range c.Candidates {
+		names = append(names, withDetail(candidate.Name, units.Plural(len(candidate.Runs), "run")))
+		ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings})
+		if ids != "" && !candidate.Fails() {
+			undecided = append(undecided, candidate.Name+": "+ids)
+		}
+	}
+	switch {
+	case c.HasReference():
+		lines.Add("Compared", page.JoinNames(names[1:])+" with "+names[0]+".")
+		return lines
+	case len(c.gated()) > 0:
+		lines.Add("Compared", page.JoinNames(names)+" with the thresholds, and with the history.")
+	default:
+		lines.Add("Compared", page.JoinNames(names)+" with the thresholds, not with a baseline.")
+	}
+	lines.Add("Undecided", withPeriod(strings.Join(undecided, "; ")))
+	return lines
 }
 
-func formatMedians(change results.Change) (before, now string) {
-	metric, _, _ := strings.Cut(change.ID, ".")
-	format := func(s results.Sample) string { return formatMetric(metrics.Metric(metric), s.Median, change.Unit) }
-	return format(change.Base), format(change.New)
+// gated returns the candidates that were compared with a history or with the reference.
+func (c Comparison) gated() []*compare.Candidate {
+	return slices.DeleteFunc(slices.Clone(c.Candidates), func(c *compare.Candidate) bool { return c.Gate == nil })
+}
+
+// describeGate returns the name of a candidate with the outcome of its gate.
+func (c Comparison) describeGate(candidate *compare.Candidate) string {
+	if c.HasReference() {
+		return candidate.Name + ": " + describeChanges(candidate.Gate.Changes)
+	}
+	return candidate.Name + ": " + gate{candidate.Gate}.describe()
+}
+
+// changeParts returns a table of changes for each candidate that has a gate, and the outcomes of the comparisons with
+// a history.
+func (c Comparison) changeParts() (parts []page.Part) {
+	var outcomes []string
+	for _, candidate := range c.gated() {
+		g := gate{candidate.Gate}
+		title := "Changes of " + candidate.Name
+		if c.HasReference() {
+			parts = append(parts, g.changeTable(title, c.Reference, candidate.Name))
+			continue
+		}
+		parts = append(parts, g.changeTable(title, "baseline", "this run"))
+		outcomes = append(outcomes, c.describeGate(candidate))
+	}
+	return append(parts, page.BulletList("History", outcomes...))
 }
 
 // warningsPart lists the caveats of a comparison.
@@ -131,10 +172,10 @@ func (c Comparison) warningsPart() page.Part {
 		if candidate.CPUContention >= measure.CPUNoise {
 			contended = append(contended, fmt.Sprintf("%s (%.0f%%)", candidate.Name, 100*candidate.CPUContention))
 		}
-		if len(candidate.Unmatched) > 0 {
-			warnings = append(warnings, fmt.Sprintf("measured for only one of %s and %s: %s",
-				c.Reference, candidate.Name, page.JoinNames(candidate.Unmatched)))
-		}
+	}
+	for _, candidate := range c.gated() {
+		g := gate{candidate.Gate}
+		warnings = append(warnings, withPrefix(candidate.Name+": ", g.settingsWarning()), unreadableWarning(g.Unreadable))
 	}
 	for _, d := range c.Differences {
 		var values []string
@@ -146,7 +187,7 @@ func (c Comparison) warningsPart() page.Part {
 	if len(contended) > 0 {
 		warnings = append(warnings, "CPU contention may have slowed "+page.JoinNames(contended))
 	}
-	return page.BulletList("Warnings", append(warnings, c.Warnings...)...)
+	return page.BulletList("Warnings", unique(append(warnings, c.Warnings...))...)
 }
 
 // candidateTable returns a row per candidate, with a latency column for each metric that any of them
@@ -166,7 +207,13 @@ func (c Comparison) candidateTable() page.Part {
 		if candidate.Headroom != nil {
 			headroom = candidate.Headroom.Ratio
 		}
-		row := []string{candidate.Name, durability, formatVerdict(candidate), formatHeadroom(candidate)}
+		verdict := formatVerdict(candidate)
+		regressed := candidate.Gate != nil && candidate.Gate.Status == results.Fail
+		if regressed && !candidate.Fails() {
+			verdict = "REGRESSED"
+			status = results.Fail.String()
+		}
+		row := []string{candidate.Name, durability, verdict, formatHeadroom(candidate)}
 		p.Rows = append(p.Rows, row)
 		p.RowStatus = append(p.RowStatus, status)
 		p.Headroom = append(p.Headroom, headroom)
@@ -252,64 +299,6 @@ func describeCandidateFinding(c *compare.Candidate, f evaluate.Finding) string {
 	return text + withPrefix("; cause: ", d.cause)
 }
 
-// changeTable returns a row per change, with the medians before and after, and one per failed candidate.
-func (c Comparison) changeTable() page.Part {
-	p := page.Part{
-		Title:        "Changes",
-		Columns:      []string{"metric", "#" + c.Reference, "#new", "#change", "#noise", "outcome"},
-		KeepTogether: true,
-	}
-	for _, change := range c.Changes {
-		var status string
-		if change.Status != nil {
-			status = change.Status.String()
-		}
-		outcome := string(change.Outcome)
-		if status == results.Fail.String() {
-			outcome = "regression"
-		}
-		before, now := formatMedians(change)
-		row := []string{c.changeName(change), before, now, formatChange(change.Ratio), formatNoise(change), outcome}
-		p.Rows = append(p.Rows, row)
-		p.RowStatus = append(p.RowStatus, status)
-	}
-	for _, candidate := range c.Failed() {
-		name := c.changeName(results.Change{Candidate: candidate.Name, Name: "verdict"})
-		status := results.Fail.String()
-		reference := c.Candidates[0]
-		row := []string{name, formatVerdict(reference), formatVerdict(candidate), missing, missing, status}
-		p.Rows = append(p.Rows, row)
-		p.RowStatus = append(p.RowStatus, status)
-	}
-	p.Footnote = "noise: the changes that the variation within these runs can explain"
-	return p
-}
-
-// formatNoise formats the range of changes that are within the noise, such as "-9% to +10%".
-func formatNoise(change results.Change) string {
-	if change.Detectable == nil {
-		return missing
-	}
-	// Detectable is a change for the worse: an increase of a time, or a decrease of a rate. The range extends
-	// by the same factor in both directions.
-	highRatio := 1 + *change.Detectable
-	isRate := change.Unit != units.Seconds
-	if isRate {
-		highRatio = 1 / (1 - *change.Detectable)
-	}
-	lowRatio := 1 / highRatio
-	return formatChange(&lowRatio) + " to " + formatChange(&highRatio)
-}
-
-// changeName names the metric of a change, and its candidate if several were compared with the reference.
-func (c Comparison) changeName(change results.Change) string {
-	besidesReference := len(c.Candidates) - 1
-	if besidesReference > 1 {
-		return change.Candidate + ": " + change.Name
-	}
-	return change.Name
-}
-
 // runTable lists the runs behind each candidate.
 func (c Comparison) runTable() page.Part {
 	p := page.Part{Title: "Runs", Columns: []string{"candidate", "run", "path and labels"}, KeepTogether: true}
@@ -326,12 +315,41 @@ func (c Comparison) runTable() page.Part {
 	return p
 }
 
-// conclusion summarizes a comparison, with what its regression gate could have missed.
+// conclusion summarizes a comparison. It names every candidate that regressed, or that had no baseline.
 func (c Comparison) conclusion() string {
-	if c.HasReference() {
-		return c.changeConclusion() + "." + withPrefix(" ", c.describeBlindness()) + withPrefix(" ", c.noiseAdvice())
+	sentences := []string{
+		withPrefix("Regression in ", c.listRegressed(results.Fail)),
+		withPrefix("Possible regression in ", c.listRegressed(results.Inconclusive)),
 	}
-	return c.rankingConclusion() + "."
+	if c.HasReference() {
+		sentences = append(sentences, c.referenceConclusion()...)
+	} else {
+		sentences = append(sentences, c.rankingConclusion(), withPrefix("No baseline yet for ", c.listWithoutBaseline()))
+	}
+	return strings.Join(unique(sentences), ". ") + "."
+}
+
+// listRegressed names every candidate whose gate has a regression and the given status, each with its changes.
+func (c Comparison) listRegressed(status results.Status) string {
+	var items []string
+	for _, candidate := range c.gated() {
+		g := gate{candidate.Gate}
+		if g.Status == status && len(g.regressions()) > 0 {
+			items = append(items, withDetail(candidate.Name, listChanges(g.regressions())))
+		}
+	}
+	return strings.Join(items, ", ")
+}
+
+// listWithoutBaseline names every candidate whose history has no run to compare with.
+func (c Comparison) listWithoutBaseline() string {
+	var names []string
+	for _, candidate := range c.gated() {
+		if g := (gate{candidate.Gate}); !g.hasBaseline() {
+			names = append(names, candidate.Name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // rankingConclusion reports which candidates sustain the workload and which ranks first.
@@ -389,41 +407,48 @@ func winnerDetails(best *compare.Candidate) string {
 	return details
 }
 
-// changeConclusion summarizes the changes and regressions relative to the reference candidate.
-func (c Comparison) changeConclusion() string {
-	list := func(changes []results.Change) string {
-		var items []string
-		for _, change := range changes {
-			items = append(items, c.changeName(change)+" "+formatChange(change.Ratio))
+// referenceConclusion returns the sentences that follow the regressions from the reference. Some may be empty.
+func (c Comparison) referenceConclusion() []string {
+	var failed, undecided, worse, better []string
+	for _, candidate := range c.gated() {
+		changes := candidate.Gate.Changes
+		switch {
+		case candidate.Fails():
+			failed = append(failed, withDetail(candidate.Name, candidateProblem(candidate)))
+		case !candidate.Sustains():
+			undecided = append(undecided, candidate.Name)
 		}
-		return strings.Join(items, ", ")
+		worse = append(worse, withPrefix(candidate.Name+": ", listChanges(results.ChangesWith(changes, results.Worse))))
+		better = append(better, withPrefix(candidate.Name+": ", listChanges(results.ChangesWith(changes, results.Better))))
 	}
-	if !c.HasGate() {
-		changed := slices.DeleteFunc(slices.Clone(c.Changes), func(change results.Change) bool {
-			return change.Outcome == results.WithinNoise || change.Outcome == results.CPUBound
-		})
-		if len(changed) == 0 {
-			return "No change from " + c.Reference + " beyond the noise"
+	differences := []string{
+		withPrefix("Worse in ", strings.Join(unique(worse), "; ")),
+		withPrefix("Better in ", strings.Join(unique(better), "; ")),
+	}
+	if c.Status == nil {
+		if len(unique(differences)) == 0 {
+			return []string{"No change from " + c.Reference + " beyond the noise"}
 		}
-		return "Differences from " + c.Reference + ": " + list(changed)
+		return differences
 	}
-	beyondAllowed := fmt.Sprintf("of more than %s from %s", formatAllowed(*c.Threshold), c.Reference)
-	regressions := changesWith(c.Changes, results.Fail)
-	undecided := changesWith(c.Changes, results.Inconclusive)
+	return append([]string{
+		withPrefix("Failure in ", strings.Join(failed, ", ")),
+		withPrefix("No verdict for ", strings.Join(undecided, ", ")),
+		c.baselineConclusion(),
+	}, differences...)
+}
+
+// baselineConclusion states that a gate against the reference passed, or why the reference is no baseline. Otherwise
+// it returns "".
+func (c Comparison) baselineConclusion() string {
+	g := gate{c.gated()[0].Gate} // all have the same baseline and threshold
 	switch {
-	case len(regressions) > 0 && len(c.Failed()) > 0:
-		return "Regression " + beyondAllowed + ": " + list(regressions) + ". Failure in " + c.describeFailures()
-	case len(regressions) > 0:
-		return "Regression " + beyondAllowed + ": " + list(regressions)
-	case *c.Status == results.Fail:
-		return "Failure in " + c.describeFailures()
-	case len(undecided) > 0:
-		return "Possible regression " + beyondAllowed + ": " + list(undecided) +
-			". Noise or CPU contention can explain it"
-	case *c.Status != results.Pass:
-		return "No regression " + beyondAllowed + " was measured, but a run is incomplete or inconclusive"
-	case len(c.Blind()) > 0:
-		return "No regression " + beyondAllowed + " was detected"
+	case c.MixedWorkloads:
+		return "The gate cannot pass, because the runs have different workloads"
+	case !g.hasBaseline():
+		return "The gate cannot pass, because every run of " + c.Reference + " failed, was undecided or was disturbed"
+	case *c.Status == results.Pass:
+		return "No regression" + g.allowance() + " from " + c.Reference
 	}
-	return "No regression " + beyondAllowed
+	return ""
 }

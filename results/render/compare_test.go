@@ -9,7 +9,6 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
-	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/measure"
@@ -28,12 +27,15 @@ func scaledRun(t testing.TB, factor int) *results.Run {
 	return run
 }
 
-// baselineRun is three times as slow as its baseline.
+// baselineRun is the second of two runs that are nine times as slow as their baseline.
 func baselineRun(t testing.TB) *results.Run {
-	baseline, run := &compare.Baseline{Run: scaledRun(t, 1), Threshold: .2}, scaledRun(t, 3)
-	run.ID = "later"
-	baseline.Apply(run)
-	return run
+	history := compare.NewHistory([]compare.Entry{compare.NewEntry(complete(scaledRun(t, 1)), "")})
+	first, second := complete(scaledRun(t, 8)), complete(scaledRun(t, 9))
+	first.ID = "first"
+	second.ID = "second"
+	history.Apply(first, nil)
+	history.Apply(second, first)
+	return second
 }
 
 // group returns a comparison candidate and gives its runs unique IDs.
@@ -55,7 +57,7 @@ func newComparison(t *testing.T, o compare.Options, groups ...compare.Group) Com
 	return Comparison{Comparison: c}
 }
 
-var regressionGate = compare.Options{Reference: "base", Threshold: new(.2)}
+var regressionGate = compare.Options{Reference: "base", Gated: true, Threshold: new(.2)}
 
 func TestComparisonGolden(t *testing.T) {
 	slow := failRun(t)
@@ -92,24 +94,26 @@ func TestComparisonGolden(t *testing.T) {
 }
 
 func TestConclusion(t *testing.T) {
-	base, none := group("base", scaledRun(t, 2)), compare.Group{Name: "none"}
-	changed := func(factor int) compare.Group { return group("new", scaledRun(t, factor)) }
+	base, none := group("base", complete(scaledRun(t, 2))), compare.Group{Name: "none"}
+	changed := func(factor int) compare.Group { return group("new", complete(scaledRun(t, factor))) }
 	other := passRun(t)
 	other.Workload.Streams[0].Rate++
 	measured := passRun(t)
 	removeStep(measured, "throughput")
 	addCapacity(t, measured, 500, 125e6, 1)
 	for want, c := range map[string]Comparison{
-		"a sustains the workload (4.48× headroom":                   newComparison(t, compare.Options{}, group("a", complete(measured))),
-		"Of 2 candidates, only a is known to sustain":               newComparison(t, compare.Options{}, none, group("a", complete(passRun(t)))),
-		"No candidate sustains":                                     newComparison(t, compare.Options{}, group("a", failRun(t))),
-		"No candidate is known to sustain":                          newComparison(t, compare.Options{}, none),
-		"No recommendation":                                         newComparison(t, compare.Options{}, base, group("a", other)),
-		"Differences from base: fsync.p50 -50%":                     newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
-		"No regression of more than 20% from base.":                 newComparison(t, regressionGate, group("base", complete(scaledRun(t, 2))), group("new", complete(scaledRun(t, 2)))),
-		"Regression of more than 20% from base: fsync.p50 +50%":     newComparison(t, regressionGate, base, changed(3)),
-		"The gate was blind in fsync.p50 (noise hides up to +10%).": newComparison(t, compare.Options{Reference: "base", Threshold: new(.05)}, base, changed(2)),
-		"a run is incomplete":                                       newComparison(t, regressionGate, base, changed(2), none),
+		"a sustains the workload (4.48× headroom":     newComparison(t, compare.Options{}, group("a", complete(measured))),
+		"Of 2 candidates, only a is known to sustain": newComparison(t, compare.Options{}, none, group("a", complete(passRun(t)))),
+		"No candidate sustains":                       newComparison(t, compare.Options{}, group("a", failRun(t))),
+		"No candidate is known to sustain":            newComparison(t, compare.Options{}, none),
+		"No recommendation":                           newComparison(t, compare.Options{}, base, group("a", other)),
+		"Better in new: fsync.p50 -50%.":              newComparison(t, compare.Options{Reference: "base"}, base, changed(1)),
+		"No change from base beyond the noise.":       newComparison(t, compare.Options{Reference: "base"}, base, changed(2)),
+		"No regression of more than 20% from base.":   newComparison(t, regressionGate, base, changed(2)),
+		"Regression in new (fsync.p50 +50%).":         newComparison(t, regressionGate, base, changed(3)),
+		"No verdict for none.":                        newComparison(t, regressionGate, base, changed(2), none),
+		"because every run of base failed":            newComparison(t, regressionGate, group("base", scaledRun(t, 2)), changed(2)),
+		"because the runs have different workloads":   newComparison(t, regressionGate, base, group("new", other)),
 	} {
 		if got := c.conclusion(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -155,29 +159,7 @@ func TestGroupingWarnings(t *testing.T) {
 		"b.json was left out: it is the same run as a.json", "3 runs without a class/node label")
 }
 
-// A change is within the noise exactly if it is in the printed range, also for a rate that rose.
-func TestFormatNoise(t *testing.T) {
-	for unit, want := range map[units.Unit]string{units.Seconds: "-17% to +20%", units.PerSecond: "-20% to +25%"} {
-		if got := formatNoise(results.Change{Unit: unit, Detectable: new(0.2)}); got != want {
-			t.Errorf("%s: got %q, want %q", unit, got, want)
-		}
-	}
-}
-
-func TestGateNamesAndMarksFailure(t *testing.T) {
+func TestGateNamesFailure(t *testing.T) {
 	c := newComparison(t, regressionGate, group("base", complete(passRun(t))), group("new", hungRun(t)))
-	checkContains(t, c.conclusion(), "Failure in new (I/O hang)")
-	table := c.changeTable()
-	checkContains(t, fmt.Sprint(table.Rows), "[verdict PASS FAIL - - fail]")
-	checkContains(t, fmt.Sprint(table.RowStatus), "fail")
-}
-
-func TestGateAdvisesOnce(t *testing.T) {
-	strict := compare.Options{Reference: "base", Threshold: new(.05)}
-	c := newComparison(t, strict, group("base", scaledRun(t, 1)), group("new", scaledRun(t, 1)))
-	c.Status = new(results.Inconclusive)
-	c.Changes = append(c.Changes, results.Change{Name: "write_iops", Status: c.Status})
-	if got := c.conclusion(); strings.Count(got, moreRuns) != 1 {
-		t.Errorf("got %q, want the advice once", got)
-	}
+	checkContains(t, c.conclusion(), "Failure in new (the mount option nobarrier")
 }

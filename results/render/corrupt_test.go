@@ -72,7 +72,7 @@ func corruptions(v any) []any {
 // The findings of a trial are described with the plan's check, which a damaged file need not match.
 func TestTrialUnlikeCheck(t *testing.T) {
 	for name, change := range map[string]func(*results.Run){
-		"baseline": func(run *results.Run) { run.Baseline = &results.Baseline{Status: results.Fail} },
+		"baseline": func(run *results.Run) { run.Gate = &results.Gate{Status: results.Fail} },
 		"cluster":  func(run *results.Run) { *run = *runningClusterRun(t) },
 		"thin pool": func(run *results.Run) {
 			run.Volume.ThinPool, run.Incidents = &system.ThinPoolInfo{}, []results.Incident{{Kind: results.Stalled}}

@@ -1,181 +1,295 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
 	"storebench/results/compare"
 	"storebench/results/evaluate"
+	"storebench/results/measure"
 )
 
-// baselineComparison returns the comparison of a check with its baseline. Run.Baseline must not be nil.
-func (r Check) baselineComparison() Comparison {
-	b := r.Run.Baseline
-	sides := []*compare.Candidate{
-		{Group: compare.Group{Name: "base"}}, {Group: compare.Group{Name: "new"}, Unmatched: b.Unmatched},
-	}
-	return Comparison{&compare.Comparison{
-		Reference:   "base",
-		Threshold:   &b.Threshold,
-		Status:      &b.Status,
-		Candidates:  sides,
-		Changes:     b.Changes,
-		Differences: b.Differences,
-	}}
+// gate formats the outcome of a regression gate.
+type gate struct{ *results.Gate }
+
+func (g gate) hasBaseline() bool { return g.Baseline.Good > 0 }
+
+func (g gate) regressions() []results.Change {
+	return results.ChangesWith(g.Changes, results.Regressed)
 }
 
-// baselineParts returns the section of a check's report that compares it with its baseline.
-func (r Check) baselineParts() []page.Part {
-	if r.Run.Baseline == nil {
-		return nil
-	}
-	c := r.baselineComparison()
-	changes := c.changeTable()
-	changes.Title = "Baseline of " + r.Run.Baseline.Started.Format(time.DateOnly)
-	return []page.Part{changes, c.warningsPart()}
+// worse returns the changes for the worse that are no regressions.
+func (g gate) worse() []results.Change { return results.ChangesWith(g.Changes, results.Worse) }
+
+// describe returns the sentences on a comparison with a history: its outcome, and why it was repeated.
+func (g gate) describe() string {
+	return g.describeOutcome() + withPrefix(" ", g.describeRepeat())
 }
 
-// describeBaseline states which metrics were compared with the baseline, and which regressions the comparison
-// could have missed. It returns "" without a baseline.
-func (r Check) describeBaseline() string {
-	b := r.Run.Baseline
-	if b == nil {
+func (g gate) describeOutcome() string {
+	if !g.hasBaseline() {
+		return "No baseline, so nothing was compared: " + g.noBaselineReason() + "."
+	}
+	from := fmt.Sprintf("%s from the baseline (%s up to %s)", g.allowance(),
+		units.Plural(g.Baseline.Good, "good run"), formatDate(g.Baseline.Latest))
+	outcome := "No regression" + from
+	switch {
+	case g.Status == results.Fail:
+		outcome = "Regression" + from + ": " + listChanges(g.regressions())
+	case g.Status == results.Inconclusive:
+		outcome = "Possible regression" + from + ": " + listChanges(g.regressions())
+	case len(g.worse()) > 0:
+		outcome += ", but worse: " + listChanges(g.worse())
+	}
+	return outcome + "."
+}
+
+// allowance returns a text such as " of more than 20%", or "" for the default rule.
+func (g gate) allowance() string {
+	if g.Threshold == nil {
 		return ""
 	}
-	c := r.baselineComparison()
-	text := fmt.Sprintf("Compared %s with the baseline of %s", c.comparedMetrics(), b.Started.Format(time.DateOnly))
-	blindness := withPrefix(" ", c.describeBlindness())
-	if b.Status != results.Pass { // the report's Cause and Fix lines have the outcome and the advice
-		return text + "." + blindness
-	}
-	text += ": no regression of more than " + formatAllowed(b.Threshold) + " was detected."
-	return text + blindness + withPrefix(" ", c.noiseAdvice())
+	return " of more than " + formatAllowed(*g.Threshold)
 }
 
 // formatAllowed formats the fraction by which the regression gate lets a metric be worse, such as "20%".
 func formatAllowed(fraction float64) string { return fmt.Sprintf("%.6g%%", 100*fraction) }
 
-// comparedMetrics names the metrics that were tested for changes.
-func (c Comparison) comparedMetrics() string {
-	if len(c.Changes) == 0 {
-		return "no metric"
+// noBaselineReason returns why the history has no run to compare with.
+func (g gate) noBaselineReason() string {
+	b := g.Baseline
+	switch {
+	case b.Comparable > 0:
+		return "every comparable earlier run failed, was undecided or was disturbed"
+	case b.Earlier > 0:
+		return withDetail("no earlier run is comparable", page.JoinNames(describeSettings(b.Changed)))
+	case len(g.Unreadable) > 0:
+		return "the history has no readable run with this class or path"
 	}
-	var ids []string
-	for _, change := range c.Changes {
-		ids = append(ids, change.ID)
-	}
-	return page.JoinNames(unique(ids))
+	return "the history has no run with this class or path"
 }
 
-// describeBlindness names the metrics in which the regression gate was blind: they passed, but noise or the
-// CPUs could hide a regression. It returns "" if there are none.
-func (c Comparison) describeBlindness() string {
-	var items []string
-	for _, change := range c.Blind() {
-		items = append(items, withDetail(c.changeName(change), blindReason(change)))
+// describeSettings returns a text such as "kernel is 6.13, was 6.12" for each change.
+func describeSettings(changes []results.SettingChange) (texts []string) {
+	for _, c := range changes {
+		texts = append(texts, fmt.Sprintf("%s is %s, was %s", c.Setting, c.Now, c.Was))
 	}
-	if items == nil {
+	return texts
+}
+
+// RepeatReason returns why the regression gate has asked to measure a run once more.
+func RepeatReason(run *results.Run) string {
+	if regressions := (gate{run.Gate}).regressions(); len(regressions) > 0 {
+		return withDetail("possible regression", listChanges(regressions))
+	}
+	lost, _ := compare.CPUContention(run)
+	return fmt.Sprintf("%.0f%% of the CPU time was lost", 100*lost)
+}
+
+// describeRepeat returns why a check measured twice, or "" if it did not.
+func (g gate) describeRepeat() string {
+	first := g.FirstRun
+	if first == nil {
 		return ""
 	}
-	return "The gate was blind in " + page.JoinNames(items) + "."
+	var reasons []string
+	if regressions := results.ChangesWith(first.Changes, results.Regressed); len(regressions) > 0 {
+		reasons = append(reasons, withDetail("regressed", listChanges(regressions)))
+	}
+	if first.Disturbed {
+		reasons = append(reasons, fmt.Sprintf("lost %.0f%% of the CPU time", 100*first.CPUContention))
+	}
+	return fmt.Sprintf("Measured twice: the first run (%s, %s) %s.",
+		first.ID, statusLabel(first.Verdict), strings.Join(reasons, " and "))
 }
 
-// noiseAdvice returns what to do about a gate that was blind or undecided in a metric, or "".
-func (c Comparison) noiseAdvice() string {
-	if len(c.Blind()) == 0 && len(changesWith(c.Changes, results.Inconclusive)) == 0 {
+// settingsWarning lists what has changed since the baseline, or returns "".
+func (g gate) settingsWarning() string {
+	if !g.hasBaseline() {
 		return ""
 	}
-	return "For less noise, " + moreRuns + "."
+	return withPrefix("since the latest good run, ", strings.Join(describeSettings(g.Baseline.Changed), "; "))
 }
 
-// describeFailures names the candidates that fail the gate by their verdict rather than by a change in a
-// metric, each with its reason.
-func (c Comparison) describeFailures() string {
-	var items []string
-	for _, candidate := range c.Failed() {
-		items = append(items, withDetail(candidate.Name, failureReason(candidate)))
+// unreadableWarning returns a warning on the files that were left out of a history, or "" if there are none.
+func unreadableWarning(files []string) string {
+	return withPrefix("left out of the history, as damaged or of another version: ", page.JoinNames(files))
+}
+
+// changeTable returns a row for each change. base and current are the headers of the two values.
+func (g gate) changeTable(title, base, current string) page.Part {
+	p := page.Part{Title: title, Columns: []string{"metric", "#" + base}, KeepTogether: true}
+	if g.FirstRun != nil {
+		p.Columns = append(p.Columns, "#first run")
+		current = "second run"
 	}
-	return page.JoinNames(items)
+	p.Columns = append(p.Columns, "#"+current, "#change", "outcome")
+	for _, c := range g.Changes {
+		row := []string{c.Name, formatCompared(c, c.Base)}
+		if c.Initial {
+			row[1] += "*"
+			p.Footnote = fmt.Sprintf("* in the first %d good runs, rather than the latest", compare.BaselineRuns)
+		}
+		if g.FirstRun != nil {
+			row = append(row, g.formatFirstRun(c.Name))
+		}
+		p.Rows = append(p.Rows, append(row, formatCompared(c, c.New), formatRatioOf(c), string(c.Outcome)))
+		p.RowStatus = append(p.RowStatus, g.statusOf(c).String())
+	}
+	return p
 }
 
-// failureReason returns why a candidate failed. A fault of the volume takes precedence over the candidate's
-// worst problem, because the reference may have that problem too.
-func failureReason(c *compare.Candidate) string {
-	for _, s := range c.Runs {
-		for _, f := range evaluate.Incidents(s.Run, s.Run.Incidents) {
-			if f.IsIncident(results.VolumeFaults...) {
-				return describe(s.Run, f).titleWithValue()
-			}
+// formatFirstRun formats the value of the first run that has a name.
+func (g gate) formatFirstRun(name string) string {
+	for _, c := range g.FirstRun.Changes {
+		if c.Name == name {
+			return formatCompared(c, c.New)
 		}
 	}
-	return candidateProblem(c)
+	return missing
 }
 
-// blindReason returns why the regression gate was blind in the metric of a change.
-func blindReason(change results.Change) string {
-	if change.Outcome == results.CPUBound || change.Outcome == results.Contended || change.Detectable == nil {
-		return string(change.Outcome)
+// statusOf returns the status whose color the row of a change has.
+func (g gate) statusOf(c results.Change) results.Status {
+	switch c.Outcome {
+	case results.Regressed:
+		return g.Status
+	case results.Worse:
+		return results.Warn
 	}
-	// A regression lowers a rate, but raises a time.
-	hiddenRatio := 1 - *change.Detectable
-	isTime := change.Unit == units.Seconds
-	if isTime {
-		hiddenRatio = 1 + *change.Detectable
-	}
-	return "noise hides up to " + formatChange(&hiddenRatio)
+	return results.Pass
 }
 
-// scopeLines returns what a comparison compared, and the thresholds that a ranking could not decide.
-func (c Comparison) scopeLines() (lines page.Lines) {
-	var names, undecided []string
-	for _, candidate := range c.Candidates {
-		names = append(names, withDetail(candidate.Name, units.Plural(len(candidate.Runs), "run")))
-		ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings})
-		if ids != "" && !candidate.Fails() {
-			undecided = append(undecided, candidate.Name+": "+ids)
-		}
-	}
-	if c.HasReference() {
-		reference := names[0]
-		others := page.JoinNames(names[1:])
-		lines.Add("Compared", fmt.Sprintf("%s of %s with %s.", c.comparedMetrics(), others, reference))
-		return lines
-	}
-	lines.Add("Compared", page.JoinNames(names)+" with the thresholds, not with a baseline.")
-	lines.Add("Undecided", withPeriod(strings.Join(undecided, "; ")))
-	return lines
+// formatCompared formats a value of the metric of c.
+func formatCompared(c results.Change, value float64) string {
+	return formatComparedValue(compare.Value{ID: c.ID, Unit: c.Unit, Value: value})
 }
 
-// baselineReason returns why the comparison with a baseline did not pass, and what to do.
-func baselineReason(b *results.Baseline) (reason, fix string) {
-	const sameSteps = "compare two runs that completed the same steps"
+func formatComparedValue(v compare.Value) string {
+	if v.ID == results.HeadroomID {
+		return formatFactor(v.Value)
+	}
+	return formatValue(v.Value, v.Unit)
+}
+
+// formatRatioOf formats how much a metric changed, such as "-40%".
+func formatRatioOf(c results.Change) string { return formatChange(measure.FiniteOrNil(c.Ratio())) }
+
+// listChanges returns a text such as "headroom -60%, fsync.p50 3.00×".
+func listChanges(changes []results.Change) string {
 	var items []string
-	for _, change := range changesWith(b.Changes, b.Status) {
-		items = append(items, describeChange(change.Name, change))
+	for _, c := range changes {
+		items = append(items, c.Name+" "+formatRatioOf(c))
+	}
+	return strings.Join(items, ", ")
+}
+
+// describeChanges returns a text such as "fsync.p50 is 3 ms, was 1 ms (3.00×)" for each change.
+func describeChanges(changes []results.Change) string {
+	var items []string
+	for _, c := range changes {
+		was := formatCompared(c, c.Base)
+		if c.Initial {
+			was += " in the first runs"
+		}
+		items = append(items, fmt.Sprintf("%s is %s, was %s (%s)", c.Name, formatCompared(c, c.New), was, formatRatioOf(c)))
+	}
+	return strings.Join(items, "; ")
+}
+
+// describeGate returns the sentences on the check's comparison with a history, or "" if it had none.
+func (r Check) describeGate() string {
+	if r.Run.Gate == nil {
+		return ""
+	}
+	text := gate{r.Run.Gate}.describe()
+	if lost, disturbed := compare.CPUContention(r.Run); disturbed {
+		text += fmt.Sprintf(" This run lost %.0f%% of the CPU time, and will not be part of a baseline.", 100*lost)
+	}
+	return text
+}
+
+// gateParts returns the section of a check's report that compares it with its baseline.
+func (r Check) gateParts() []page.Part {
+	if r.Run.Gate == nil {
+		return nil
+	}
+	g := gate{r.Run.Gate}
+	return []page.Part{
+		g.changeTable("Changes from the baseline", "baseline", "this run"),
+		page.BulletList("Warnings", g.settingsWarning(), unreadableWarning(g.Unreadable)),
+	}
+}
+
+// row returns the gate's row in the table of the other checks.
+func (g gate) row(outcome evaluate.Outcome) resultRow {
+	row := resultRow{outcome: outcome, title: "regression", result: "none", threshold: "none"}
+	if g.Threshold != nil {
+		row.threshold = "<= " + formatAllowed(*g.Threshold)
 	}
 	switch {
-	case items != nil && b.Status == results.Fail:
-		return strings.Join(items, "; "), "find out what changed, or make this run the new baseline; " +
-			"a volume without provisioned performance can also drift, so there " + moreRuns
-	case items != nil:
-		return strings.Join(items, "; ") + ", which noise or CPU contention can explain", moreRuns
-	case b.Unmatched != nil:
-		return "measured in only one of the two runs: " + strings.Join(b.Unmatched, ", "), sameSteps
+	case g.Status == results.Fail:
+		row.result = "in " + units.Plural(len(g.regressions()), "metric")
+	case g.Status == results.Inconclusive:
+		row.result = "not confirmed"
+	case g.Status == results.Warn:
+		row = resultRow{outcome: outcome, title: "first run", result: "warned", threshold: "no warning"}
+	case !g.hasBaseline():
+		row.outcome = evaluate.NotMeasured
+		row.result = "no baseline"
 	}
-	return "one of the two runs skipped or did not finish a step", sameSteps
+	return row
 }
 
-// changesWith returns the changes that have the given status in the regression gate.
-func changesWith(changes []results.Change, status results.Status) []results.Change {
-	return slices.DeleteFunc(slices.Clone(changes), func(change results.Change) bool {
-		return change.Status == nil || *change.Status != status
-	})
+// describeRegression describes a regression gate that did not pass.
+func (d *description) describeRegression(run *results.Run) {
+	// In a damaged result file, a trial may have a gate that the plan's check lacks.
+	g := gate{cmp.Or(run.Gate, &results.Gate{})}
+	target := targetName(run)
+	d.reasons = []string{describeChanges(g.regressions())}
+	switch d.Outcome {
+	case evaluate.Warned:
+		d.title = "The first of two runs had a warning"
+		d.reasons = []string{"the second run did not repeat it"}
+		d.impact = "the " + target + " is slow at times"
+		d.fix = "see storebench report on the result file of the first run, in the history"
+	case evaluate.Failed:
+		d.title = "The " + target + " has regressed"
+		d.impact = g.impact()
+		d.fix = "find out what changed; storebench compare on the history shows since when. " +
+			"To accept the new level, move the result files of this " + target + " to a subdirectory of the history"
+	default:
+		d.title = "The " + target + " may have regressed"
+		d.reasons[0] += ", but " + g.unconfirmedReason()
+		d.impact = "if so, " + g.impact()
+		d.fix = "repeat the check on an otherwise idle machine"
+	}
 }
 
-// moreRuns is the advice for a comparison with too much noise.
-const moreRuns = "save three or more runs per side, and pass them to storebench compare"
+// impact returns what a regression means for the workload.
+func (g gate) impact() string {
+	i := slices.IndexFunc(g.Changes, func(c results.Change) bool { return c.ID == results.HeadroomID })
+	lostHeadroom := i >= 0 && (g.Changes[i].Outcome == results.Worse || g.Changes[i].Outcome == results.Regressed)
+	if !lostHeadroom {
+		return "operations take longer than before, so expect slower acks, failovers or restarts"
+	}
+	headroom := g.Changes[i]
+	return fmt.Sprintf("warnings start at %s the rate of the workload, and started at %s before",
+		formatFactor(headroom.New), formatFactor(headroom.Base))
+}
+
+// unconfirmedReason returns why a regression is not confirmed.
+func (g gate) unconfirmedReason() string {
+	switch {
+	case g.FirstRun == nil:
+		return "this run alone does not confirm that"
+	case len(results.ChangesWith(g.FirstRun.Changes, results.Regressed)) == 0:
+		return "the first run had not regressed"
+	}
+	return "CPU contention disturbed both runs"
+}

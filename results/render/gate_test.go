@@ -1,10 +1,12 @@
 package render
 
 import (
+	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/compare"
@@ -17,45 +19,134 @@ func lastParagraph(t *testing.T, r Report) string {
 	return text[strings.LastIndex(text, "\n\n"):]
 }
 
-func TestGateStatesItsScope(t *testing.T) {
-	withReads := func(rates ...float64) *results.Run {
-		run := scaledRun(t, 1)
-		runtest.AddStep(run, "throughput", runtest.Values(metrics.ReadThroughput, rates...)...)
-		return complete(run)
+// night returns a run of a class on a day; see runtest.Night.
+func night(t *testing.T, class string, day int, speed float64) *results.Run {
+	return runtest.Night(t, "../..", class, 24*day, speed)
+}
+
+func historyOf(runs ...*results.Run) *compare.History {
+	var entries []compare.Entry
+	for _, run := range runs {
+		entries = append(entries, compare.NewEntry(run, ""))
 	}
+	return compare.NewHistory(entries)
+}
+
+func disturbed(run *results.Run) *results.Run {
+	for _, r := range run.Rounds {
+		r.System.CPU.Steal = 0.25
+	}
+	return run
+}
+
+// Every format that a pipeline shows tells the outcome of the gate.
+func TestGateInReports(t *testing.T) {
+	good := func() *results.Run { return night(t, "gp3", 0, 1) }
+	older := good()
+	older.Profile.Version--
+	at := func(speed float64) *results.Run { return night(t, "gp3", 1, speed) }
+	type runs = []*results.Run
 	for name, tt := range map[string]struct {
-		rates []float64
-		want  results.Status
-		blind bool
+		history, measured runs
+		phrase            string
+		annotation        string
+		junit             string // the element in the gate's test case
 	}{
-		"unchanged":        {[]float64{99e6, 100e6, 101e6}, results.Pass, false},
-		"noisy":            {[]float64{40e6, 100e6, 250e6}, results.Pass, true},
-		"noisy and slower": {[]float64{20e6, 60e6, 250e6}, results.Inconclusive, false},
-		"slower":           {[]float64{59e6, 60e6, 61e6}, results.Fail, false},
+		"first night": {nil, runs{at(1)},
+			"No baseline, so nothing was compared: the history has no run", ghWarning, "skipped"},
+		"upgrade": {runs{older}, runs{at(1)},
+			"no earlier run is comparable (profile version is", ghWarning, "skipped"},
+		"no good run": {runs{disturbed(good())}, runs{at(1)},
+			"every comparable earlier run failed, was undecided or was disturbed", ghWarning, "skipped"},
+		"unchanged": {runs{good()}, runs{at(1)},
+			"No regression from the baseline (1 good run up to 2027-01-01).", ghNotice, "system-out"},
+		"worse": {runs{good()}, runs{at(0.75)},
+			"write_throughput -25%", ghWarning, "system-out"},
+		"refuted": {runs{good()}, runs{at(0.5), at(1)},
+			"Measured twice: the first run (20270102T000000Z-0067, PASS) regressed (headroom -", ghNotice, "system-out"},
+		"disturbed": {runs{good()}, runs{disturbed(at(1)), at(1)},
+			"lost 25% of the CPU time", ghNotice, "system-out"},
+		"confirmed": {runs{good()}, runs{at(0.5), at(0.5)},
+			"headroom -", ghError, "failure"},
+		"not confirmed": {runs{good()}, runs{disturbed(at(0.5)), disturbed(at(0.5))},
+			"headroom -", ghError, "error"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			base, run := withReads(99e6, 100e6, 101e6), withReads(tt.rates...)
-			comparison := newComparison(t, regressionGate, group("base", base), group("new", run))
-			baseline := compare.Baseline{Run: base, Threshold: .2}
-			baseline.Apply(run)
-			check := NewCheck(run)
-			if check.Verdict.Status != tt.want || *comparison.Status != tt.want {
-				t.Errorf("check: %s, compare: %s, want %s", check.Verdict.Status, comparison.Status, tt.want)
+			history := historyOf(tt.history...)
+			var run *results.Run
+			for _, next := range tt.measured {
+				history.Apply(next, run)
+				run = next
 			}
+			check := NewCheck(run)
 			checkMarks(t, check)
-			for _, r := range []Report{check, comparison} {
-				for _, text := range []string{lastParagraph(t, r), output(t, r, "junit")} {
-					checkContains(t, text, "Compared fsync.p50", "read_throughput")
-					if strings.Contains(text, "blind") != tt.blind {
-						t.Errorf("want blind = %v:\n%s", tt.blind, text)
-					}
-				}
-				suites := readJUnit(t, r, Options{})
-				if (suites.Skipped > 0) != tt.blind || (suites.Failures+suites.Errors == 0) != (tt.want == results.Pass) {
-					t.Errorf("unexpected outcomes:\n%s", output(t, r, "junit"))
-				}
+			g := group("gp3", run)
+			g.Gate = run.Gate
+			ranking := newComparison(t, compare.Options{}, g)
+			ranking.RequireAll()
+			if *ranking.Status != check.Verdict.Status {
+				t.Errorf("ranking: %s, check: %s", ranking.Status, check.Verdict.Status)
+			}
+			gateCase := regexp.MustCompile(`(?s)<testcase name="no regression"[^>]*>\s*<` + tt.junit + `.*?</testcase>`)
+			for _, r := range []Report{check, ranking} {
+				checkWidth(t, output(t, r, "text"))
+				checkContains(t, output(t, r, "text"), tt.phrase)
+				checkContains(t, output(t, r, "markdown"), strings.ReplaceAll(tt.phrase, "_", `\_`))
+				checkContains(t, gateCase.FindString(output(t, r, "junit")), tt.phrase)
+				annotations := strings.Split(strings.TrimSpace(output(t, r, "github")), "\n")
+				checkContains(t, annotations[len(annotations)-1], "::"+tt.annotation+" ")
 			}
 		})
+	}
+}
+
+// The report of a regression has both runs, and what the workload has lost.
+func TestRegressionReport(t *testing.T) {
+	history := historyOf(night(t, "gp3", 0, 1))
+	first, second := night(t, "gp3", 1, 0.5), night(t, "gp3", 2, 0.4)
+	history.Apply(first, nil)
+	history.Apply(second, first)
+	text := output(t, NewCheck(second), "text")
+	checkContains(t, text, "baseline first run second run", "FAIL This volume has regressed", "× headroom (an estimate",
+		"Impact Warnings start at")
+	if !regexp.MustCompile(`\nwrite_throughput +(\S+ MB/s +){3}-60%`).MatchString(text) {
+		t.Errorf("the table lacks a run:\n%s", text)
+	}
+}
+
+func TestTrend(t *testing.T) {
+	upgraded := night(t, "gp3", 4, 0.5)
+	upgraded.Profile.Version++
+	runs := []*results.Run{
+		night(t, "gp3", 0, 1), disturbed(night(t, "gp3", 1, 1)), night(t, "gp3", 2, 0.5), night(t, "gp3", 3, 0.5), upgraded,
+		night(t, "<b>io2", 0, 1), night(t, "<b>io2", 1, 0.5),
+	}
+	historyOf(runs[0]).Apply(runs[2], nil)
+	historyOf(runs[0]).Apply(runs[3], runs[2])
+	var sources []compare.Source
+	for _, run := range runs {
+		sources = append(sources, compare.NewSource(run, ""))
+	}
+	trend := Trend{compare.NewTrend(sources, results.Tool{})}
+	for _, format := range []string{"json", "markdown", "text"} {
+		checkText(t, "trend"+extensions[format], output(t, trend, format))
+	}
+	compareGolden(t, "trend.txt", output(t, trend, "text"))
+	checkWidth(t, output(t, trend, "text"))
+	if strings.Contains(output(t, trend, "html"), "<b>io2") {
+		t.Error("the page does not escape a name")
+	}
+
+	var got []string
+	for _, c := range trendCharts(trend.Volumes[1]) {
+		labeled := slices.DeleteFunc(slices.Clone(c.Dots), func(dot mark) bool { return dot.Label == "" })
+		got = append(got, fmt.Sprint(c.title, ": ", len(c.Series[0].X), len(c.Dots), len(labeled), len(c.Events)))
+	}
+	want := []string{
+		"Headroom, as a multiple of the workload: 5 2 2 1", "fsync latency: 5 2 0 1", "IOPS: 5 2 0 1", "Throughput: 5 4 0 1",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the charts have these points, dots, labels and new baselines: %q, want %q", got, want)
 	}
 }
 

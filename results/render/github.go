@@ -66,22 +66,34 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 		message := subject + ": " + r.describeVerdict() + withPrefix(" ", r.explain().Cause)
 		annotations = slices.Insert(annotations, 0, annotation{level, title, message})
 	}
-	if r.Run.Baseline != nil {
-		annotations = append(annotations, annotation{ghNotice, title, subject + ": " + r.describeBaseline()})
+	if g := r.Run.Gate; g != nil && g.Status <= results.Warn { // otherwise it is among the problems
+		annotations = append(annotations, annotation{gate{g}.annotationLevel(), title, subject + ": " + r.describeGate()})
 	}
 	return writeAnnotations(w, annotations)
 }
 
-// writeAnnotations annotates the conclusion, as an error if the regression gate did not pass, and
-// then each regression.
+// annotationLevel returns the level of the annotation on a gate. One that compared nothing, or passed a change for the
+// worse, is a warning.
+func (g gate) annotationLevel() string {
+	switch {
+	case g.Status > results.Warn:
+		return ghError
+	case !g.hasBaseline(), len(g.worse()) > 0:
+		return ghWarning
+	}
+	return ghNotice
+}
+
+// writeAnnotations annotates the conclusion, as an error if it causes a nonzero exit code, and then the gate of each
+// candidate that has one.
 func (c Comparison) writeAnnotations(w io.Writer) error {
 	const title = "storebench compare"
 	annotations := []annotation{{ghNotice, title, c.conclusion()}}
-	if c.HasGate() && *c.Status != results.Pass {
+	if c.Status != nil && *c.Status > results.Warn {
 		annotations[0].level = ghError
 	}
-	for _, change := range changesWith(c.Changes, results.Fail) {
-		annotations = append(annotations, annotation{ghError, title, describeChange(c.changeName(change), change)})
+	for _, candidate := range c.gated() {
+		annotations = append(annotations, annotation{gate{candidate.Gate}.annotationLevel(), title, c.describeGate(candidate)})
 	}
 	return writeAnnotations(w, annotations)
 }

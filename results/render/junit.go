@@ -17,13 +17,13 @@ import (
 	"storebench/results/evaluate"
 )
 
-// writeJUnit writes a test suite for each step, with a test case for each finding. The baseline has its own
-// suite.
+// writeJUnit writes a test suite for each step, with a test case for each finding. The regression gate has its
+// own suite.
 func (r Check) writeJUnit(w io.Writer, o Options) error {
 	class := "storebench." + r.Run.Profile.Name
 	suites := junit.Testsuites{Name: "storebench " + r.Run.Profile.Name}
 	findings := slices.DeleteFunc(slices.Clone(r.Verdict.Findings), func(f evaluate.Finding) bool {
-		return f.Rule == evaluate.RuleBaseline
+		return f.Rule == evaluate.RuleRegression
 	})
 	for _, ofStep := range results.GroupBy(findings, r.stepNameOf) {
 		suite := r.newJUnitSuite(r.stepNameOf(ofStep[0]))
@@ -35,8 +35,10 @@ func (r Check) writeJUnit(w io.Writer, o Options) error {
 		suite.Time = junitTime(seconds)
 		addSuite(&suites, suite)
 	}
-	if r.Run.Baseline != nil {
-		addSuite(&suites, r.junitBaselineSuite(class, o))
+	if r.Run.Gate != nil {
+		suite := r.newJUnitSuite("regression")
+		suite.AddTestcase(gate{r.Run.Gate}.junitCase(class+".regression", r.describeGate(), o))
+		addSuite(&suites, suite)
 	}
 
 	// The verdict gets a test case if the test cases so far do not explain it.
@@ -49,19 +51,6 @@ func (r Check) writeJUnit(w io.Writer, o Options) error {
 		addSuite(&suites, suite)
 	}
 	return writeSuites(w, suites)
-}
-
-// junitBaselineSuite returns the test suite of the regression gate.
-func (r Check) junitBaselineSuite(class string, o Options) junit.Testsuite {
-	summary := r.describeBaseline()
-	if f := r.findingOf(evaluate.RuleBaseline); f != nil {
-		summary = withPeriod(describe(r.Run, *f).summary()) + " " + summary
-	}
-	suite := r.newJUnitSuite("baseline")
-	for _, testcase := range r.baselineComparison().junitGateCases(class+".baseline", summary, o) {
-		suite.AddTestcase(testcase)
-	}
-	return suite
 }
 
 // addSuite appends suite to suites, with the next ID.
@@ -152,15 +141,14 @@ func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 		addSuite(&suites, suite)
 	}
 	if c.HasReference() {
-		summary := "Compared " + c.comparedMetrics() + ". " + c.conclusion()
-		add("regressions", c.junitGateCases("storebench", summary, o)...)
+		add("regressions", c.junitReferenceCase(o))
 		return writeSuites(w, suites)
 	}
 	suiteName := func(c *compare.Candidate) string { return cmp.Or(c.Labels["storage-class"], c.Name) }
 	for _, group := range results.GroupBy(c.Candidates, suiteName) {
 		var cases []junit.Testcase
 		for _, candidate := range group {
-			cases = append(cases, junitCandidateCases(candidate, o)...)
+			cases = append(cases, c.junitCandidateCases(candidate, o)...)
 		}
 		add(suiteName(group[0]), cases...)
 	}
@@ -174,10 +162,23 @@ func (c Comparison) writeJUnit(w io.Writer, o Options) error {
 	return writeSuites(w, suites)
 }
 
-// junitCandidateCases returns a test case for the verdict of a candidate, and one for each of its findings.
-func junitCandidateCases(candidate *compare.Candidate, o Options) []junit.Testcase {
+// junitReferenceCase returns the test case of a comparison with a reference. It is skipped without a gate.
+func (c Comparison) junitReferenceCase(o Options) junit.Testcase {
+	if c.Status == nil {
+		return junitSkippedCase("storebench", noRegressionCase, c.conclusion()+" No gate was set.")
+	}
+	return junitStatusCase("storebench", noRegressionCase, *c.Status, c.conclusion(), o)
+}
+
+// junitCandidateCases returns a test case for the verdict of a candidate, one for its gate if it has one, and one for
+// each of its findings.
+func (c Comparison) junitCandidateCases(candidate *compare.Candidate, o Options) []junit.Testcase {
 	class := "storebench." + strings.ReplaceAll(candidate.Name, " ", ".")
-	cases := []junit.Testcase{junitStatusCase(class, "verdict", candidate.GateStatus(), candidateProblem(candidate), o)}
+	verdict := junitStatusCase(class, "verdict", candidate.VerdictStatus(), candidateProblem(candidate), o)
+	cases := []junit.Testcase{verdict}
+	if candidate.Gate != nil {
+		cases = append(cases, gate{candidate.Gate}.junitCase(class, c.describeGate(candidate), o))
+	}
 	for _, f := range candidate.Findings {
 		check := Check{Run: candidate.Worst.Run}
 		cases = append(cases, check.junitCase(class, f, o))
@@ -185,38 +186,20 @@ func junitCandidateCases(candidate *compare.Candidate, o Options) []junit.Testca
 	return cases
 }
 
-// junitGateCases returns a test case for the regression gate as a whole, with summary as its message, and one
-// for each compared metric. A pass that could hide a regression is skipped.
-func (c Comparison) junitGateCases(class, summary string, o Options) []junit.Testcase {
-	newCase := func(name string, status results.Status, message string, blind bool) junit.Testcase {
-		testcase := junitStatusCase(class, sanitize(name), status, message, o)
-		if blind && status == results.Pass {
-			testcase.SystemOut = nil
-			testcase.Skipped = &junit.Result{Message: sanitize(message)}
-		}
-		return testcase
+// noRegressionCase is the name of the test case of a regression gate.
+const noRegressionCase = "no regression"
+
+// junitCase returns the test case of a comparison with a history. It is skipped if nothing was compared.
+func (g gate) junitCase(class, message string, o Options) junit.Testcase {
+	if g.Status == results.Pass && !g.hasBaseline() {
+		return junitSkippedCase(class, noRegressionCase, message)
 	}
-	if !c.HasGate() {
-		const blind = true // without a gate, any regression passes
-		return []junit.Testcase{newCase("no regression", results.Pass, summary+" No gate was set.", blind)}
-	}
-	anyBlind := len(c.Blind()) > 0
-	cases := []junit.Testcase{newCase("no regression", *c.Status, summary, anyBlind)}
-	for _, change := range c.Changes {
-		name := c.changeName(change)
-		message := fmt.Sprintf("%s, allowed %s, noise %s",
-			describeChange(name, change), formatAllowed(*c.Threshold), formatNoise(change))
-		blind := change.Blind(*c.Threshold)
-		if blind {
-			message = withDetail("blind", blindReason(change)) + ": " + message
-		}
-		status := results.Inconclusive
-		if change.Status != nil {
-			status = *change.Status
-		}
-		cases = append(cases, newCase("no regression in "+name, status, message, blind))
-	}
-	return cases
+	return junitStatusCase(class, noRegressionCase, g.Status, message, o)
+}
+
+func junitSkippedCase(class, name, message string) junit.Testcase {
+	skipped := &junit.Result{Message: sanitize(message)}
+	return junit.Testcase{Name: name, Classname: sanitize(class), Time: "0", Skipped: skipped}
 }
 
 // junitStatusCase returns a test case that passes if status gives the exit code 0.

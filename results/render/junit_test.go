@@ -25,7 +25,7 @@ func readJUnit(t *testing.T, r Report, o Options) (suites junit.Testsuites) {
 func TestJUnitCounts(t *testing.T) {
 	for _, fixture := range fixtures {
 		run := fixture.make(t).Check
-		if run == nil || run.Baseline != nil { // a baseline has a case per metric
+		if run == nil {
 			continue
 		}
 		read := readJUnit(t, NewCheck(run), Options{})

@@ -23,6 +23,7 @@ var (
 	PlanFormats       = []string{"github", "html", "json", "junit", "markdown", "summary", "text"}
 	BenchFormats      = []string{"csv", "html", "json", "markdown", "summary", "text"}
 	ComparisonFormats = []string{"github", "html", "json", "junit", "markdown", "summary", "text"}
+	TrendFormats      = []string{"html", "json", "markdown", "summary", "text"}
 )
 
 // Options select what a report contains.

@@ -41,7 +41,7 @@ var goldenFiles = []string{
 	"bench-interrupted.txt", "bench.txt", "empty.txt", "fail.txt",
 	"inconclusive.txt", "malformed.txt", "partial.txt", "pass.txt", "plan.txt", "cluster.txt",
 	"soak.txt", "hung.txt", "workload.txt",
-	"baseline.txt", "ranking.txt", "regression.txt", "warn.txt",
+	"baseline.txt", "ranking.txt", "regression.txt", "trend.txt", "warn.txt",
 	"catchup.txt", "running-cluster.txt", "groups.txt", "groups.summary.json", "groups.xml",
 	"fail.xml", "inconclusive.xml", "malformed.xml", "pass.xml",
 }

@@ -91,14 +91,14 @@ func (r Check) findingOf(rule evaluate.Rule) *evaluate.Finding {
 }
 
 // rulesPart returns the table of the rules about the run as a whole. It is empty for a pass without a
-// baseline.
+// history.
 func (r Check) rulesPart() page.Part {
 	p := resultTable("check", r.ruleRows())
 	p.Title = "Other checks"
 	return p
 }
 
-// ruleRows returns a row for each problem that the other tables do not mark, and one for the baseline.
+// ruleRows returns a row for each problem that the other tables do not mark, and one for the regression gate.
 func (r Check) ruleRows() (rows []resultRow) {
 	thresholds := r.rowFindings()
 	hasStallRow := slices.ContainsFunc(thresholds, func(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall })
@@ -109,9 +109,9 @@ func (r Check) ruleRows() (rows []resultRow) {
 			rows = append(rows, r.ruleRow(f))
 		}
 	}
-	// A baseline that did not pass is a problem, so it already has its row.
-	if b := r.Run.Baseline; b != nil && b.Status == results.Pass {
-		rows = append(rows, r.baselineRow(evaluate.Passed))
+	// A gate that did not pass is a problem, so it already has its row.
+	if g := r.Run.Gate; g != nil && g.Status == results.Pass {
+		rows = append(rows, gate{g}.row(evaluate.Passed))
 	}
 	return rows
 }
@@ -141,34 +141,14 @@ func (r Check) ruleRow(f evaluate.Finding) resultRow {
 		return row("part of the workload that ran", fmt.Sprintf("%.2g%%", 100*(*f.Value)), "100%")
 	case evaluate.RulePlatform:
 		return row("operating system", r.Run.Host.OS, "linux")
-	case evaluate.RuleBaseline:
-		return r.baselineRow(f.Outcome)
+	case evaluate.RuleRegression:
+		return gate{r.Run.Gate}.row(f.Outcome)
 	}
 	result := missing
 	if f.Incident != nil {
 		result = "at " + formatWholeSeconds(max(0, r.Run.Since(f.Incident.At)))
 	}
 	return row(uncapitalize(describe(r.Run, f).title), result, "")
-}
-
-// baselineRow returns the row of the regression gate.
-func (r Check) baselineRow(outcome evaluate.Outcome) resultRow {
-	b := r.Run.Baseline
-	compared := units.Plural(len(b.Changes), "metric")
-	row := resultRow{
-		outcome: outcome, title: "regression", result: "unknown", threshold: "<= " + formatAllowed(b.Threshold),
-	}
-	switch b.Status {
-	case results.Pass:
-		row.result = "none detected"
-	case results.Fail:
-		regressions := changesWith(b.Changes, results.Fail)
-		row.result = fmt.Sprintf("in %d of %s", len(regressions), compared)
-	}
-	if blind := r.baselineComparison().Blind(); len(blind) > 0 {
-		row.title += fmt.Sprintf(" (blind in %d of %s)", len(blind), compared)
-	}
-	return row
 }
 
 // formatThresholds formats the thresholds on the statistic of f, such as "< 100% (fails at 150%)". It leaves

@@ -92,7 +92,7 @@ func TestEveryProblemMarksARow(t *testing.T) {
 	for _, name := range constantsOf(t, source, "Rule") {
 		f := evaluate.Finding{Rule: evaluate.Rule(name), Value: new(0.5)}
 		switch f.Rule {
-		case evaluate.RuleThreshold, evaluate.RuleIncident, evaluate.RuleBaseline:
+		case evaluate.RuleThreshold, evaluate.RuleIncident, evaluate.RuleRegression:
 			continue // the loops below and TestGateStatesItsScope cover these
 		case evaluate.RuleStorageLimit:
 			f.Storage = &workload.StorageUse{Account: &workload.Account{Name: "APP"}, Limit: 1, Full: 2}

@@ -58,7 +58,7 @@ func (d *description) describeRule(run *results.Run) {
 		d.fix = fix
 	case evaluate.RuleFullLoad:
 		d.describeReducedLoad(run)
-	case evaluate.RuleBaseline:
+	case evaluate.RuleRegression:
 		d.describeRegression(run)
 	case evaluate.RuleRecommended:
 		d.title = "No load is recommended"
@@ -96,24 +96,6 @@ func (d *description) describeReducedLoad(run *results.Run) {
 	d.reasons = []string{reducedLoadReasons[d.Reason]}
 	d.impact = "the volume may not keep up with the whole workload"
 	d.fix = machineLimitFixes[limit]
-}
-
-// describeRegression describes a comparison with the baseline that failed or is inconclusive.
-func (d *description) describeRegression(run *results.Run) {
-	if d.Outcome == evaluate.Failed {
-		d.title = "The " + targetName(run) + " is slower than the baseline"
-		d.impact = "it has less capacity than before"
-	} else {
-		d.title = "The comparison with the baseline is inconclusive"
-		d.impact = "the " + targetName(run) + " may have regressed"
-	}
-	baseline := run.Baseline
-	if baseline == nil { // in a damaged result file, a trial may have a baseline that the plan's check lacks
-		baseline = &results.Baseline{}
-	}
-	reason, fix := baselineReason(baseline)
-	d.reasons = []string{reason}
-	d.fix = fix
 }
 
 // describeNoopSync describes an fsync that does not seem to reach the storage. The meaning of Value and Bound

@@ -41,7 +41,7 @@ type summaryJSON struct {
 	Servers      map[string]metricsJSON `json:"servers,omitempty"`
 	Thresholds   []thresholdJSON        `json:"thresholds"`
 	SkippedSteps []string               `json:"skipped_steps"`
-	Baseline     *results.Baseline      `json:"baseline,omitempty"`
+	Gate         *results.Gate          `json:"gate,omitempty"`
 }
 
 // metricsJSON has the measure.Percentiles of each latency, and the median of each other metric.
@@ -106,7 +106,7 @@ func (r Check) summary() summaryJSON {
 		Notes:        withAssumptions(r.Run.Assumptions, r.mainNotes()),
 		Thresholds:   thresholdsJSON(v),
 		SkippedSteps: unique(run.SkippedSteps()),
-		Baseline:     run.Baseline,
+		Gate:         run.Gate,
 	}
 	s.Workload.Server.Version = serverVersion(run)
 	s.addMetrics(run.Rounds)

@@ -46,7 +46,7 @@ func (r Check) partsAboveSummary(o Options) []page.Part {
 	} else {
 		parts = compositionParts(&r.Run.Recording, noCharts)
 	}
-	parts = append(parts, r.baselineParts()...)
+	parts = append(parts, r.gateParts()...)
 	if o.Histogram {
 		parts = append(parts, r.histogramPart())
 	}
@@ -93,7 +93,7 @@ func (r Check) verdictLines(paint painter) []string {
 		headroom,
 		r.thresholdCounts(),
 		withPrefix("Undecided: ", r.describeUndecided()),
-		r.describeBaseline(),
+		r.describeGate(),
 	}
 	for _, sentence := range sentences {
 		lines = append(lines, wrap(strings.Repeat(" ", len(word)+2), sentence)...)

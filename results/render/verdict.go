@@ -33,14 +33,16 @@ func (r Check) describeVerdict() string {
 		return "Nothing failed, but evidence is missing: the " + target + " is not qualified."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
-	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleBaseline }):
-		return "This " + target + " is slower than in the baseline."
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleRegression }):
+		return "This " + target + " has regressed from its earlier runs."
 	case r.failsOnly(isCustomThreshold):
 		return fmt.Sprintf("This %s missed your threshold %s.", target, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
 		return "This " + target + " cannot sustain the workload."
 	case v.Status == results.Inconclusive && hasDurabilityRisk:
 		return "This volume may not be safe for JetStream, and is not qualified."
+	case v.Status == results.Inconclusive && r.onlyUnconfirmedRegression():
+		return "This " + target + " may have regressed from its earlier runs."
 	case v.Status == results.Inconclusive:
 		return "This run does not show whether the " + target + " sustains the workload."
 	case slices.ContainsFunc(v.Findings, evaluate.Finding.AboutDurability):
@@ -66,6 +68,12 @@ func (r Check) failsOnly(matches func(evaluate.Finding) bool) bool {
 	return true
 }
 
+// onlyUnconfirmedRegression reports whether a regression that is not confirmed is all that is inconclusive.
+func (r Check) onlyUnconfirmedRegression() bool {
+	open := r.Verdict.With(evaluate.Inconclusive, evaluate.NotMeasured)
+	return len(open) == 1 && open[0].Rule == evaluate.RuleRegression
+}
+
 // describeWarning returns the headline of a WARN, which states the worst effect that clients would notice.
 func (r Check) describeWarning() string {
 	thisTarget := "This " + targetName(r.Run)
@@ -73,6 +81,7 @@ func (r Check) describeWarning() string {
 	for _, f := range r.Verdict.With(evaluate.Warned) {
 		switch {
 		case f.Rule == evaluate.RuleStorageLimit: // unrelated to the speed of the volume
+		case f.Rule == evaluate.RuleRegression: // a warning of the first run
 		case f.AboutColdStart():
 			coldStarts = append(coldStarts, f)
 		case isCustomThreshold(f):
@@ -98,6 +107,8 @@ func (r Check) describeWarning() string {
 		return thisTarget + " keeps up with the workload, but " + describeColdStart(coldStarts[0]) + "."
 	case custom != nil:
 		return fmt.Sprintf("%s missed your threshold %s.", thisTarget, custom[0].Threshold)
+	case r.Verdict.Has(evaluate.RuleRegression):
+		return thisTarget + " keeps up with the workload, but the first of two runs had a warning."
 	}
 	return thisTarget + " keeps up with the workload, but this run could not rule out a warning."
 }

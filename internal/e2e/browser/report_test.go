@@ -4,11 +4,15 @@
 package browser
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"storebench/internal/testutil/clitest"
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
 )
 
 func TestMain(m *testing.M) { os.Exit(clitest.Main(m.Run)) }
@@ -22,6 +26,32 @@ var (
 
 func sample(name string) string { return "../../../docs/samples/" + name + ".json.zst" }
 func corpus(name string) string { return "../../../results/testdata/corpus/" + name + ".json.zst" }
+
+// history returns a directory with the runs of some nights for each class. The last fifth have regressed.
+func history(t *testing.T, nights int, classes ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, class := range classes {
+		good, regressed := runtest.Night(t, "../../..", class, 0, 1), runtest.Night(t, "../../..", class, 0, 0.5)
+		good.Gate = &results.Gate{Status: results.Pass, Baseline: results.Baseline{Comparable: 1}}
+		for night := range nights {
+			run := *good
+			if night >= nights*4/5 {
+				run = *regressed
+			}
+			run.ID = fmt.Sprint(class, night)
+			run.Started = run.Started.AddDate(0, 0, night)
+			data, err := results.File{Check: &run}.Encode()
+			if err == nil {
+				err = os.WriteFile(filepath.Join(dir, run.ID+".json"), data, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return dir
+}
 
 // render returns the HTML output of a command.
 func render(t *testing.T, args ...string) string {
@@ -50,6 +80,8 @@ func TestReportsInBrowser(t *testing.T) {
 		{6, []string{"report", sample("capacity")}},
 		{10, []string{"report", sample("bench"), "--histogram"}},
 		{0, []string{"compare", sample("check"), sample("slow")}},
+		{8, []string{"compare", history(t, 90, "gp3", "premium")}},
+		{4, []string{"compare", history(t, 2, "gp3")}},
 		{0, []string{"plan", "--requirements", "--stored", "100GiB"}},
 		{0, []string{"doctor", "../../doctor/testdata/logs/hang/nats-0.log.gz"}},
 	} {

@@ -30,7 +30,7 @@ import (
 const (
 	// MinDuration is the shortest measured load. It gives each of minRounds a sample of every probe.
 	MinDuration = 10 * time.Second
-	// minRounds is the number of rounds that a comparison with a baseline needs.
+	// minRounds is the number of rounds whose median a comparison with a baseline uses.
 	minRounds = 5
 	// roundLength is the usual length of a round.
 	roundLength = 10 * time.Second
@@ -134,9 +134,6 @@ func Check(
 		return nil, err
 	}
 	c.run.Ended = time.Now().UTC()
-	if req.Baseline != nil {
-		req.Baseline.Apply(c.run)
-	}
 	return c.run, nil
 }
 
@@ -235,8 +232,5 @@ func newCheck(req engine.Request, maxFootprint units.Size) (*check, error) {
 
 	var err error
 	c.run, err = newRun(req, c.duration)
-	if err == nil && req.Baseline != nil {
-		err = req.Baseline.CheckCompatible(c.run)
-	}
 	return c, cmderr.AsUsage(err)
 }

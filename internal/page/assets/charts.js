@@ -11,6 +11,9 @@
   const lineWidths = { bold: 3.5, thin: 1.25, faint: 1.5, points: 0 };
   const faintAlpha = 0.5;
   const clockSteps = [0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 86400, 604800];
+  const day = 86400;
+  const dateSteps = [60, 300, 900, 3600, 3 * 3600, 6 * 3600, ...[1, 2, 7, 14, 28, 56, 91, 182, 364].map((days) => days * day)];
+  const maxDateDots = 60; // more would hide their line
   const plots = new Map(); // by element
 
   const color = (name) => getComputedStyle(root).getPropertyValue("--" + name).trim();
@@ -48,6 +51,7 @@
       case "percentile": return x <= 1 ? "min" : "p" + Number((100 - 100 / x).toFixed(Math.floor(Math.log10(x))));
       case "clock": return new Date(Date.parse(chart.time.origin) + 1e3 * x).toISOString().slice(11, 19) + "\n" + number + " s";
       case "seconds": return number + " s";
+      case "date": return new Date(1e3 * x).toISOString().slice(0, 16).replace("T", " ").replace(" 00:00", "");
       default: return number;
     }
   };
@@ -65,6 +69,10 @@
       case "percentile": return [0.9, 1.3 * Math.max(high, 100)];
       case "load": return [low / 1.12, high * 1.12];
       case "round": return [low - 0.5, high + 0.5];
+      case "date": {
+        const margin = Math.max(60, (high - low) / 50);
+        return [low - margin, high + margin];
+      }
       default: return [low, Math.max(high, low + 1)];
     }
   };
@@ -108,7 +116,7 @@
     const scaled = u.scales.x.distr === 3 ? Math.log : (x) => x;
     const low = scaled(u.scales.x.min);
     const high = scaled(u.scales.x.max);
-    let free = -Infinity;
+    let free = 1 - yAxisWidth(chart);
     return ticks.map((x) => {
       const label = formatX(chart, x);
       const center = (plotWidth * (scaled(x) - low)) / (high - low);
@@ -132,6 +140,9 @@
       x.incrs = clockSteps;
     } else if (chart.x === "percentile") {
       x.splits = () => [2, ...logTicks([10, xRange(chart)[1]], [1])];
+    } else if (chart.x === "date") {
+      x.incrs = dateSteps;
+      x.space = 110;
     } else if (hasTickPerPoint(chart)) {
       x.splits = () => chart.data[0];
     }
@@ -303,7 +314,7 @@
       ctx.arc(x, y, 6, 0, 2 * Math.PI);
       ctx.fill();
       marks.push(boxAround(x, y, 6));
-      labels.unshift({ ...dot, positions: aroundPoint(x, y), optional: chart.dots.length > 1 });
+      if (dot.label) labels.unshift({ ...dot, positions: aroundPoint(x, y), optional: chart.dots.length > 1 });
     }
     for (const span of visibleSpans(chart.shades.flatMap((shade) => shade.spans), u.scales.x, width)) {
       const positions = (w) => [height - lineHeight - 2, height / 2].map((top) => [span.left + (span.width - w) / 2, top]);
@@ -418,6 +429,7 @@
     const hasValue = (i) => Number.isFinite(s.y[i]);
     const isDot = (x, i) => {
       if (s.style === "points" || hasTickPerPoint(chart)) return true;
+      if (chart.x === "date" && s.x.length <= maxDateDots) return true;
       return !hasValue(i + 1) && (chart.x === "percentile" || !hasValue(i - 1));
     };
     const dots = s.x.filter((x, i) => hasValue(i) && isDot(x, i)).map((x) => chart.data[0].indexOf(x));

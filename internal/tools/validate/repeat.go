@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -86,7 +87,7 @@ var (
 
 func newGateCmd(r *runner) *cobra.Command {
 	var saveDir string
-	cmd := r.command("gate", "Run the regression gate of docs/ci.md on changed and unchanged volumes (root; 30 s per case)", func(context.Context) (cases []testCase, _ error) {
+	cmd := r.command("gate", "Run the regression gate with --fail-on-regression on throttled volumes (root; 1 min per case)", func(context.Context) (cases []testCase, _ error) {
 		for _, c := range gateCases {
 			expected := "PASS or WARN"
 			if c.regressed != "" {
@@ -100,37 +101,40 @@ func newGateCmd(r *runner) *cobra.Command {
 	return cmd
 }
 
-// run checks the changed volume against its baseline. As in a pipeline, a volume's baseline is recorded once.
+// run checks the changed volume against a history with one run from before the change, which is recorded once.
 func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	path := filepath.Join(r.work, nonSlug.ReplaceAllString(strings.Join(c.before, " "), "-")+".json")
-	if _, err := os.Stat(path); err != nil {
-		base, err := r.measureVolume(ctx, t, faulty(c.before...), "check", quick...)
-		if err == nil {
-			err = saveResult(base, path)
-		}
-		if err != nil {
+	check := func(faults []string, history string) (results.File, error) {
+		flags := []string{"--history", history, "--label", "class=throttled", "--fail-on-regression", "20%"}
+		return r.measureVolume(ctx, t, faulty(faults...), "check", slices.Concat(quick, flags)...)
+	}
+	before := filepath.Join(r.work, nonSlug.ReplaceAllString(strings.Join(c.before, " "), "-"))
+	if _, err := os.Stat(before); err != nil {
+		if _, err := check(c.before, before); err != nil {
 			return observation{}, err
 		}
 	}
-	run, err := r.measureVolume(ctx, t, faulty(c.after...), "check", slices.Concat(quick, []string{"--baseline", path, "--fail-on-regression", "20%"})...)
+	history := filepath.Join(t.dir, "history")
+	if err := os.CopyFS(history, os.DirFS(before)); err != nil {
+		return observation{}, err
+	}
+	run, err := check(c.after, history)
 	if err == nil {
 		err = t.save(run, saveDir)
 	}
 	if err != nil {
 		return observation{}, err
 	}
-	comparison := run.Check.Baseline
-	status := evaluate.Run(run.Check).Status
-	observed := strings.ToUpper(status.String())
-	for _, x := range comparison.Changes {
-		observed += fmt.Sprintf("; %s %+.0f%%", x.ID, 100*(x.New.Median/x.Base.Median-1))
-		if x.Detectable != nil {
-			observed += fmt.Sprintf(" (detects %.0f%%)", 100**x.Detectable)
-		}
+	gate := run.Check.Gate
+	if gate.Baseline.Good == 0 {
+		return observation{}, errors.New("the run before the change is no baseline")
 	}
+	status := evaluate.Run(run.Check).Status
+	observed := describeNight(run.Check)
 	if c.regressed == "" {
 		return observation{observed, gradeOf(slices.Contains(qualifies, status), false)}, nil
 	}
-	named := slices.ContainsFunc(comparison.Changes, func(x results.Change) bool { return x.ID == c.regressed && *x.Status == results.Fail })
+	named := slices.ContainsFunc(gate.Changes, func(x results.Change) bool {
+		return x.ID == c.regressed && x.Outcome == results.Regressed
+	})
 	return observation{observed, gradeOf(status == results.Fail && named, status == results.Inconclusive)}, nil
 }

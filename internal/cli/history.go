@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/engine/runner"
+	"storebench/internal/escape"
+	"storebench/internal/worker"
+	"storebench/results"
+	"storebench/results/compare"
+	"storebench/results/render"
+)
+
+// historyFlags are the flags of the regression gate, which check and k8s check share.
+type historyFlags struct {
+	dir           string
+	maxRegression *float64 // --fail-on-regression as a fraction, or nil
+}
+
+// regressionUsage describes --fail-on-regression.
+const regressionUsage = "fail if a metric is over `PCT` worse\n than its baseline, such as 20%: " +
+	"fsync p50, write IOPS, write throughput or read throughput"
+
+func (f *historyFlags) addTo(cmd *cobra.Command) {
+	addFlag(cmd, &f.dir, "history", nonEmpty,
+		"keep runs in `DIR`, and fail on a regression\n from the good runs of the same volume there")
+	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage+"; needs --history")
+}
+
+// load returns the history, or nil without --history. It creates the directory, and returns a usage error if no run
+// can be saved there.
+func (f *historyFlags) load(ctx context.Context) (*compare.History, error) {
+	if f.dir == "" {
+		if f.maxRegression != nil {
+			return nil, usagef("--fail-on-regression requires --history")
+		}
+		return nil, nil
+	}
+	content, err := historyTask.Call(ctx, f.dir, f.dir, worker.Timeouts{Idle: worker.StallTimeout})
+	switch {
+	case ctx.Err() != nil:
+		return nil, codeError(exitInterrupted)
+	case err != nil:
+		return nil, usagef("--history: %w", err)
+	}
+	history := compare.NewHistory(content.Entries)
+	history.Threshold = f.maxRegression
+	history.Unreadable = content.Unreadable
+	return history, nil
+}
+
+// historyContent is what the directory of a history holds.
+type historyContent struct {
+	Entries    []compare.Entry
+	Unreadable []string // file names
+}
+
+var historyTask = worker.Define("read-history", sendHistory)
+
+// sendHistory is the worker side of load, because the directory may be on the volume under test. It leaves out
+// subdirectories, which is where the runs of a former level go.
+func sendHistory(ctx context.Context, dir string, out worker.Out[historyContent]) error {
+	worker.ExitOnCancel(ctx)
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	if _, err := checkWritable(filepath.Join(dir, "RUN.json.zst")); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var paths []string
+	for _, file := range files {
+		if isResultFile(file) {
+			paths = append(paths, filepath.Join(dir, file.Name()))
+		}
+	}
+	entries, unreadable := readChecks(ctx, paths, compare.NewEntry)
+	content := historyContent{Entries: entries}
+	for _, file := range unreadable {
+		if !errors.Is(file.err, errBenchmark) {
+			content.Unreadable = append(content.Unreadable, filepath.Base(file.path))
+		}
+	}
+	out.Send(content)
+	return nil
+}
+
+// gatedCheck is a check that is compared with a history, and added to it.
+type gatedCheck struct {
+	history *compare.History
+	dir     string
+	measure func(context.Context) (*results.Run, error)
+	runner  *runner.Runner // of measure, for its progress display
+
+	saved   []string // the paths of the runs
+	saveErr error
+}
+
+// run measures, and once more if the gate asks for that. It saves each run as soon as it has ended, and returns the
+// last. If the second run cannot start, it returns the first, whose regression is then not confirmed.
+func (c *gatedCheck) run(ctx context.Context) (*results.Run, error) {
+	first, err := c.measure(ctx)
+	if err != nil {
+		return nil, err
+	}
+	repeat := c.history.Apply(first, nil)
+	c.save(ctx, first)
+	if !repeat {
+		return first, nil
+	}
+
+	c.runner.Observe(runner.Progress{Note: "measuring once more: " + render.RepeatReason(first)})
+	second, err := c.measure(ctx)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, err
+	case err != nil:
+		c.runner.Observe(runner.Progress{Note: "cannot measure once more: " + errorText(err)})
+		return first, nil
+	}
+	c.history.Apply(second, first)
+	c.save(ctx, second)
+	return second, nil
+}
+
+func (c *gatedCheck) save(ctx context.Context, run *results.Run) {
+	path, err := saveInDir(ctx, c.dir, run)
+	if err != nil {
+		c.saveErr = fmt.Errorf("--history: %w", err)
+		return
+	}
+	c.saved = append(c.saved, path)
+}
+
+// confirmSaved names the saved runs on stderr, unless quiet is set. It returns an error if a run was not saved.
+func (c *gatedCheck) confirmSaved(quiet bool) error {
+	if !quiet {
+		for _, path := range c.saved {
+			fmt.Fprintln(os.Stderr, "Added to the history:", escape.Terminal(path))
+		}
+	}
+	return c.saveErr
+}

@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"storebench/internal/engine/runner"
+	"storebench/internal/testutil/runtest"
+	"storebench/results"
+	"storebench/results/evaluate"
+)
+
+// slowdown is a speed of runtest.Night that is a regression, but no failure by itself.
+const slowdown = 0.5
+
+// saveNights saves a run of class gp3 for each speed, a day apart.
+func saveNights(t testing.TB, dir string, speeds ...float64) {
+	t.Helper()
+	for day, speed := range speeds {
+		if _, err := saveInDir(t.Context(), dir, runtest.Night(t, repositoryRoot, "gp3", 24*day, speed)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestGatedCheck(t *testing.T) {
+	t.Parallel()
+	const cannotStart = 0
+	for name, test := range map[string]struct {
+		speeds []float64
+		want   results.Status
+		saved  int
+		note   string
+	}{
+		"unchanged":     {[]float64{1}, results.Pass, 1, ""},
+		"confirmed":     {[]float64{slowdown, slowdown}, results.Fail, 2, "once more: possible regression (headroom -"},
+		"refuted":       {[]float64{slowdown, 1}, results.Pass, 2, "measuring once more"},
+		"no second run": {[]float64{slowdown, cannotStart}, results.Inconclusive, 1, "cannot measure once more: no space"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			flags := historyFlags{dir: t.TempDir()}
+			saveNights(t, flags.dir, 1)
+			history, err := flags.load(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			var notes strings.Builder
+			check := &gatedCheck{
+				history: history, dir: flags.dir,
+				runner: &runner.Runner{Observe: func(p runner.Progress) { notes.WriteString(p.Note) }},
+			}
+			measured := 0
+			check.measure = func(context.Context) (*results.Run, error) {
+				if len(check.saved) != measured { // a killed job must not lose the first run
+					t.Errorf("%d of %d runs are saved", len(check.saved), measured)
+				}
+				speed := test.speeds[measured]
+				measured++
+				if speed == cannotStart {
+					return nil, errors.New("no space")
+				}
+				return runtest.Night(t, repositoryRoot, "gp3", 24+measured, speed), nil
+			}
+			run, err := check.run(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			last := runtest.Read(t, check.saved[len(check.saved)-1])
+			if got := evaluate.Run(run).Status; got != test.want || evaluate.Run(last).Status != got {
+				t.Errorf("verdict %s, and %s when saved; want %s", got, evaluate.Run(last).Status, test.want)
+			}
+			if measured != len(test.speeds) || len(check.saved) != test.saved || !strings.Contains(notes.String(), test.note) {
+				t.Errorf("measured %d runs and saved %d, with the notes %q", measured, len(check.saved), &notes)
+			}
+		})
+	}
+}
+
+func TestHistoryLeavesOutOtherFiles(t *testing.T) {
+	t.Parallel()
+	flags := historyFlags{dir: t.TempDir()}
+	saveNights(t, flags.dir, 1, 1)
+	saveNights(t, filepath.Join(flags.dir, "former"), 4, 4, 4)
+	savedBench(t, flags.dir)
+	for name, text := range map[string]string{
+		"empty.json.zst": "", "old.json": `{"schema": 1, "tool": {"name": "storebench"}}`, "README.md": "text",
+		tempPrefix + "killed": "{",
+	} {
+		if err := os.WriteFile(filepath.Join(flags.dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	history, err := flags.load(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := runtest.Night(t, repositoryRoot, "gp3", 100, 1)
+	history.Apply(run, nil)
+	gate := run.Gate
+	if gate.Status != results.Pass || gate.Baseline.Good != 2 || strings.Join(gate.Unreadable, " ") != "empty.json.zst old.json" {
+		t.Errorf("got %+v, want a pass against two runs, and two unreadable files", gate)
+	}
+}
+
+func TestCompareTwoRuns(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		speed float64
+		flags []string
+		want  int
+	}{
+		{0.75, nil, exitPass},
+		{0.75, []string{"--fail-on-regression", "20%"}, exitFail},
+		{slowdown, nil, exitFail},
+		{slowdown, []string{"--fail-on-regression", "60%"}, exitPass},
+	} {
+		dir := t.TempDir()
+		saveNights(t, dir, 1, test.speed)
+		files, _ := findRuns([]string{dir})
+		if out, err := executeRoot(t, slices.Concat([]string{"compare"}, files, test.flags)...); exitCode(err) != test.want {
+			t.Errorf("%+v: %v\n%s", test, err, out)
+		}
+	}
+}
+
+// BenchmarkTrend renders the trend of a year of default checks. The aim is 5 s and 500 MiB on two CPUs.
+func BenchmarkTrend(b *testing.B) {
+	dir := b.TempDir()
+	file := results.File{Check: runtest.Night(b, repositoryRoot, "gp3", 0, 1)}
+	file.Check.Gate = &results.Gate{Status: results.Pass}
+	for day := range 365 {
+		file.Check.ID = fmt.Sprint(day)
+		file.Check.Started = file.Check.Started.AddDate(0, 0, 1)
+		if err := saveRun(b.Context(), filepath.Join(dir, file.Check.ID+".json.zst"), file); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for b.Loop() {
+		root := newRoot()
+		root.SetArgs([]string{"compare", dir, "-o", "html"})
+		root.SetOut(io.Discard)
+		if err := root.ExecuteContext(b.Context()); err != nil {
+			b.Fatal(err)
+		}
+	}
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	b.ReportMetric(float64(memory.Sys)/(1<<20), "MiB") // all that the process has obtained, which bounds its peak
+}

@@ -1,0 +1,270 @@
+package compare
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"storebench/internal/testutil/runtest"
+	"storebench/profiles"
+	"storebench/profiles/workload"
+	"storebench/results"
+	"storebench/results/evaluate"
+	"storebench/results/system"
+)
+
+// nightly makes the runs of a nightly job, and keeps their history.
+type nightly struct {
+	t    *testing.T
+	runs []*results.Run
+}
+
+// measure returns the next run, with a headroom.
+func (n *nightly) measure(headroom float64, edits ...func(*results.Run)) *results.Run {
+	edits = slices.Insert(edits, 0, withHeadroom(n.t, headroom))
+	run := newRun(n.t, fmt.Sprint(len(n.runs)), latencies(3, 1), edits...)
+	run.Started = run.Started.Add(time.Duration(len(n.runs)) * time.Hour)
+	n.runs = append(n.runs, run)
+	return run
+}
+
+func (n *nightly) history() *History {
+	var entries []Entry
+	for _, run := range slices.Backward(n.runs) { // the order of the files does not matter
+		entries = append(entries, NewEntry(run, ""))
+	}
+	return NewHistory(entries)
+}
+
+// night runs a check that measures the same each time, and returns its last run.
+func (n *nightly) night(headroom float64, edits ...func(*results.Run)) *results.Run {
+	history := n.history()
+	first := n.measure(headroom, edits...)
+	if !history.Apply(first, nil) {
+		return first
+	}
+	second := n.measure(headroom, edits...)
+	history.Apply(second, first)
+	return second
+}
+
+func verdictOf(run *results.Run) results.Status { return evaluate.Run(run).Status }
+
+func warnOnFsync(t *testing.T, expression string) func(*results.Run) {
+	return func(run *results.Run) {
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, expression, profiles.LevelWarn))
+	}
+}
+
+func TestSecondRun(t *testing.T) {
+	type measurement struct {
+		headroom float64
+		edits    []func(*results.Run)
+	}
+	with := func(headroom float64, edits ...func(*results.Run)) *measurement { return &measurement{headroom, edits} }
+	disturbed := withSteal(0.3)
+	for _, test := range []struct {
+		name          string
+		first, second *measurement // second is nil if the check must not repeat
+		want          results.Status
+	}{
+		{"unchanged", with(15), nil, results.Pass},
+		{"worse", with(11), nil, results.Pass},
+		{"confirmed", with(7), with(8), results.Fail},
+		{"refuted", with(7), with(15), results.Pass},
+		{"refuted, but the first run warned", with(7, warnOnFsync(t, "fsync.p50 < 1us")), with(15), results.Warn},
+		{"disturbed", with(15, disturbed), with(15), results.Pass},
+		{"disturbed twice", with(15, disturbed), with(15, disturbed), results.Pass},
+		{"disturbed and refuted", with(7, disturbed), with(15), results.Pass},
+		{"disturbed and confirmed", with(7, disturbed), with(7), results.Fail},
+		{"regressed twice, and disturbed twice", with(7, disturbed), with(7, disturbed), results.Inconclusive},
+		{"regressed only in the second run", with(15, disturbed), with(7), results.Inconclusive},
+		{"a failure is final", with(0.5), nil, results.Fail},
+		{"a disturbed failure is final", with(15, disturbed, withIncident(results.VolumeError)), nil, results.Fail},
+		{"interrupted", with(7, markInterrupted), nil, results.Inconclusive},
+	} {
+		n := &nightly{t: t}
+		n.night(16)
+		history := n.history()
+		run := n.measure(test.first.headroom, test.first.edits...)
+		if repeat := history.Apply(run, nil); repeat != (test.second != nil) {
+			t.Errorf("%s: repeat = %v", test.name, repeat)
+			continue
+		}
+		if test.second != nil {
+			first := run
+			run = n.measure(test.second.headroom, test.second.edits...)
+			if history.Apply(run, first) || run.Gate.FirstRun.ID != first.ID {
+				t.Errorf("%s: the second run must be the last, and name the first: %+v", test.name, run.Gate)
+			}
+		}
+		if got := verdictOf(run); got != test.want {
+			t.Errorf("%s: %s, want %s; gate %+v", test.name, got, test.want, run.Gate)
+		}
+	}
+}
+
+// A job that is killed between its two runs has not passed.
+func TestUnconfirmedRegressionIsInconclusive(t *testing.T) {
+	n := &nightly{t: t}
+	n.night(16)
+	history := n.history()
+	run := n.measure(7)
+	history.Apply(run, nil)
+	if got := verdictOf(run); got != results.Inconclusive {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestOnlyGoodRunsAreABaseline(t *testing.T) {
+	for name, test := range map[string]struct {
+		edit func(*results.Run)
+		good bool
+	}{
+		"passed":    {func(*results.Run) {}, true},
+		"warned":    {warnOnFsync(t, "fsync.p50 < 1us"), true},
+		"undecided": {warnOnFsync(t, "fsync.p99.999 < 1s"), false},
+		"disturbed": {withSteal(0.3), false},
+		"lost the CPUs in the compared rounds": {func(run *results.Run) {
+			withSteal(0)(run)
+			for _, m := range volumeMetrics {
+				for _, r := range run.Rounds.Readings(m) {
+					r.System.CPU.Steal = 0.21
+				}
+			}
+			if lost := run.Rounds.CPUUse().Lost; lost >= 0.2 {
+				t.Fatalf("the whole run lost %v", lost)
+			}
+		}, false},
+		"failed":       {withIncident(results.VolumeError), false},
+		"inconclusive": {withIncident(results.ToolError), false},
+		"interrupted":  {markInterrupted, false},
+	} {
+		n := &nightly{t: t}
+		n.night(16, test.edit)
+		if run := n.night(7); (run.Gate.Baseline.Good > 0) != test.good || (verdictOf(run) == results.Fail) != test.good {
+			t.Errorf("after a run that %s: %s with %+v", name, verdictOf(run), run.Gate.Baseline)
+		}
+	}
+}
+
+func TestLastingRegressionStaysRed(t *testing.T) {
+	n := &nightly{t: t}
+	n.night(16)
+	for night := range 2 * BaselineRuns {
+		if got := verdictOf(n.night(7)); got != results.Fail {
+			t.Fatalf("night %d: %s", night, got)
+		}
+	}
+	if got := verdictOf(n.night(16)); got != results.Pass {
+		t.Errorf("after the repair: %s", got)
+	}
+}
+
+// A loss of 2% a night never shows against the latest runs.
+func TestSlowDecay(t *testing.T) {
+	n := &nightly{t: t}
+	for night := range 30 {
+		run := n.night(16 * math.Pow(0.98, float64(night)))
+		// The first runs have the median of night 3, and 0.98 to the 21st power is the first below 1/1.5.
+		if failed := verdictOf(run) == results.Fail; failed != (night >= 24) || failed && !run.Gate.Changes[0].Initial {
+			t.Errorf("night %d: %s with %+v", night, verdictOf(run), run.Gate.Changes)
+		}
+	}
+}
+
+func TestImprovementRaisesTheBaseline(t *testing.T) {
+	n := &nightly{t: t}
+	for _, headroom := range []float64{8, 16} {
+		for range BaselineRuns {
+			n.night(headroom)
+		}
+	}
+	if got := verdictOf(n.night(8)); got != results.Fail {
+		t.Errorf("back at the first level: %s", got)
+	}
+}
+
+func TestEachVolumeHasItsOwnBaseline(t *testing.T) {
+	n := &nightly{t: t}
+	elsewhere := func(run *results.Run) { run.Volume.Path = "/mnt" }
+	n.night(16, withLabels("storage-class", "fast", "commit", "1"))
+	n.night(4, withLabels("storage-class", "slow", "commit", "1"))
+	n.night(2)
+	for _, test := range []struct {
+		run  *results.Run
+		good int
+		want results.Status
+	}{
+		{n.night(4, withLabels("storage-class", "slow", "commit", "2"), elsewhere), 1, results.Pass},
+		{n.night(4, withLabels("storage-class", "fast", "commit", "2")), 1, results.Fail},
+		{n.night(2), 1, results.Pass},
+		{n.night(2, elsewhere), 0, results.Pass},
+	} {
+		if test.run.Gate.Baseline.Good != test.good || verdictOf(test.run) != test.want {
+			t.Errorf("run %s: %s with %+v", test.run.ID, verdictOf(test.run), test.run.Gate.Baseline)
+		}
+	}
+}
+
+func TestComparableRuns(t *testing.T) {
+	for change, test := range map[string]struct {
+		edit       func(*results.Run)
+		comparable bool
+	}{
+		"{kernel none 6.13}":    {func(run *results.Run) { run.Host.Kernel = "6.13" }, true},
+		"{storebench test 2.0}": {func(run *results.Run) { run.Tool.Version = "2.0" }, true},
+		"{cgroup I/O limit none": {func(run *results.Run) {
+			run.Host.Limits = &system.Limits{IO: []system.IOLimit{{Device: "vda"}}}
+		}, true},
+		"{profile version 0 2}":    {func(run *results.Run) { run.Profile.Version = 2 }, false},
+		"{CPU count 0 8}":          {func(run *results.Run) { run.Host.CPUs = 8 }, false},
+		"{--concurrency 1 8}":      {func(run *results.Run) { run.Concurrency = 8 }, false},
+		"{streams.rate 1000 5000}": {changeWorkload, false},
+		"{streams[1].rate none 5}": {addGroup(5), false},
+		"retention none workqueue}": {func(run *results.Run) {
+			run.Workload.Streams[0].Config.Retention = workload.RetentionWorkQueue
+		}, false},
+	} {
+		n := &nightly{t: t}
+		n.night(16)
+		run := n.night(7, test.edit)
+		b := run.Gate.Baseline
+		if (b.Comparable == 1) != test.comparable || !strings.Contains(fmt.Sprint(b.Changed), change) {
+			t.Errorf("%s: got %+v", change, b)
+		}
+		if (verdictOf(run) == results.Pass) == test.comparable {
+			t.Errorf("%s: %s", change, verdictOf(run))
+		}
+	}
+}
+
+func TestTrend(t *testing.T) {
+	n := &nightly{t: t}
+	for _, headroom := range []float64{16, 7, 16, 7, 6} {
+		n.measure(headroom, withLabels("class", "b")) // not made for a history
+	}
+	n.night(16, withLabels("class", "a"))
+	runs := append(slices.Clone(n.runs), n.runs[0]) // with a copy
+	slices.Reverse(runs)
+	trend := NewTrend(sources(runs...), results.Tool{})
+
+	var got []string
+	for _, v := range trend.Volumes {
+		for _, e := range v.Runs {
+			got = append(got, fmt.Sprint(v.Name, e.ID, " ", e.Regressed()))
+		}
+	}
+	if want := []string{"a5 false", "b0 false", "b1 true", "b2 false", "b3 true", "b4 true"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if first, found := trend.Volumes[1].RegressedSince(); !found || first.ID != "3" {
+		t.Errorf("regressed since run %q, want 3", first.ID)
+	}
+	if _, found := trend.Volumes[0].RegressedSince(); found {
+		t.Error("a volume with one run has regressed")
+	}
+}

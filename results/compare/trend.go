@@ -1,0 +1,70 @@
+package compare
+
+import (
+	"cmp"
+	"slices"
+
+	"storebench/results"
+)
+
+// trendSchemaVersion is the version of a trend's JSON encoding.
+const trendSchemaVersion = 1
+
+// Trend lists the runs of a history by volume and date. It has no verdict.
+type Trend struct {
+	Schema int          `json:"trend_schema"`
+	Tool   results.Tool `json:"tool"`
+	// Volumes are sorted by name.
+	Volumes []VolumeTrend `json:"volumes"`
+	// Unreadable has the files that were left out. The caller sets it.
+	Unreadable []string `json:"unreadable,omitempty"`
+}
+
+// VolumeTrend is the runs of one volume or storage class.
+type VolumeTrend struct {
+	Name string `json:"name"`
+	// Runs has at least one run, the oldest first. Each has a Gate, but no Settings.
+	Runs []Entry `json:"runs"`
+}
+
+// NewTrend evaluates the runs, and returns their trend.
+func NewTrend(sources []Source, tool results.Tool) *Trend {
+	entries := make([]Entry, len(sources))
+	inParallel(len(sources), func(i int) { entries[i] = NewEntry(sources[i].Run, sources[i].File) })
+	h := NewHistory(entries)
+	t := &Trend{Schema: trendSchemaVersion, Tool: tool}
+	for _, runs := range results.GroupBy(h.entries, func(e Entry) string { return e.Volume }) {
+		for i := range runs {
+			runs[i].Settings = nil
+		}
+		t.Volumes = append(t.Volumes, VolumeTrend{Name: runs[0].Volume, Runs: runs})
+	}
+	slices.SortFunc(t.Volumes, func(a, b VolumeTrend) int { return cmp.Compare(a.Name, b.Name) })
+	return t
+}
+
+// Latest returns the newest run.
+func (v VolumeTrend) Latest() Entry { return v.Runs[len(v.Runs)-1] }
+
+// WasRepeated reports whether a second run has replaced the verdict of e.
+func (v VolumeTrend) WasRepeated(e Entry) bool {
+	return slices.ContainsFunc(v.Runs, func(other Entry) bool {
+		return other.Gate.FirstRun != nil && other.Gate.FirstRun.ID == e.ID
+	})
+}
+
+// RegressedSince returns the first of the regressed runs that no good run has followed, and whether there is one.
+// A regression that CPU contention may explain does not count.
+func (v VolumeTrend) RegressedSince() (first Entry, found bool) {
+	for _, e := range slices.Backward(v.Runs) {
+		if e.Good() {
+			break
+		}
+		confirmed := e.Gate.Status == results.Fail
+		if e.Regressed() && (confirmed || !e.Disturbed) {
+			first = e
+			found = true
+		}
+	}
+	return first, found
+}

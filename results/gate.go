@@ -1,0 +1,93 @@
+package results
+
+import (
+	"slices"
+	"time"
+
+	"storebench/internal/units"
+)
+
+// Gate is the outcome of the regression gate: the comparison of a check with its baseline, the good earlier runs of
+// the same volume and workload. In a Run, it counts in the verdict whenever the saved run is evaluated.
+type Gate struct {
+	// Status is Fail for a confirmed regression, and Inconclusive for one that is not confirmed. Without a
+	// regression it is Warn if FirstRun had a warning, and otherwise Pass, even without a baseline.
+	Status Status `json:"status"`
+	// Threshold is the user's fraction by which a metric may be worse; 0.2 is 20%. It is nil for the default rule.
+	Threshold *float64 `json:"threshold,omitempty"`
+	Baseline  Baseline `json:"baseline"`
+	// Changes has the metrics that both the check and its baseline measured.
+	Changes []Change `json:"changes,omitempty"`
+	// FirstRun is set if the check measured a second time.
+	FirstRun *FirstRun `json:"first_run,omitempty"`
+	// Unreadable has the names of the files that were left out of the history.
+	Unreadable []string `json:"unreadable,omitempty"`
+}
+
+// Baseline counts the earlier runs of a volume. Each count is a part of the one before it.
+type Baseline struct {
+	Earlier    int `json:"earlier_runs"`
+	Comparable int `json:"comparable_runs"` // with the same workload, profile and kind of machine
+	Good       int `json:"good_runs"`       // neither failed, undecided nor disturbed; 0 if there is no baseline
+	// Latest is the start of the latest good run.
+	Latest time.Time `json:"latest,omitzero"`
+	// Changed has the settings that differ from those of the latest good run. Without a comparable run, it has those
+	// that rule out the latest earlier run.
+	Changed []SettingChange `json:"changed_settings,omitempty"`
+}
+
+// SettingChange is a setting or a property of the environment that has changed since an earlier run.
+type SettingChange struct {
+	Setting string `json:"setting"`
+	Was     string `json:"was"`
+	Now     string `json:"now"`
+}
+
+// FirstRun is the run that a check repeated, because it had regressed or CPU contention had disturbed it.
+type FirstRun struct {
+	ID      string `json:"id"`
+	Verdict Status `json:"verdict"` // without the gate
+	// Disturbed reports that the run lost too much CPU time. CPUContention is the fraction that it lost.
+	Disturbed     bool     `json:"disturbed,omitempty"`
+	CPUContention float64  `json:"cpu_contention"`
+	Changes       []Change `json:"changes,omitempty"`
+}
+
+// HeadroomID is the Change.ID of the headroom that the speed of the volume gives.
+const HeadroomID = "headroom"
+
+// Change compares one metric with its baseline.
+type Change struct {
+	// ID is the stable ID of the metric, such as fsync.p50. Name also includes the metric's server, if it has one.
+	ID   string     `json:"id"`
+	Name string     `json:"name"`
+	Unit units.Unit `json:"unit"`
+	// Base is the median of the baseline, which is positive, and New the value to compare with it. Both are in Unit.
+	Base float64 `json:"base"`
+	New  float64 `json:"new"`
+	// Initial reports that the baseline is the first good runs of a history, rather than the latest ones.
+	Initial bool `json:"initial,omitempty"`
+	// Noise is the factor by which a run can differ from Base without a change of the volume. It depends only on the
+	// baseline.
+	Noise   float64       `json:"noise"`
+	Outcome ChangeOutcome `json:"outcome"`
+}
+
+// Ratio returns the new value divided by the base.
+func (c Change) Ratio() float64 { return c.New / c.Base }
+
+// ChangeOutcome classifies a change.
+type ChangeOutcome string
+
+// The outcomes of a change.
+const (
+	Better      ChangeOutcome = "better"
+	WithinNoise ChangeOutcome = "within noise"
+	Worse       ChangeOutcome = "worse" // beyond the noise, but no regression
+	Regressed   ChangeOutcome = "regression"
+)
+
+// ChangesWith returns the changes that have an outcome.
+func ChangesWith(changes []Change, outcome ChangeOutcome) []Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.Outcome != outcome })
+}
