@@ -1,11 +1,11 @@
-# A GitHub Action for Linux that checks a volume, and fails if it misses a threshold or regresses from a baseline:
+# A GitHub Action for Linux that checks a volume, and fails if it misses a threshold or has regressed:
 #
 #   - uses: OWNER/storebench@v1.2.3
 #     with:
 #       directory: /mnt/data
-#       baseline: storage.json.zst
+#       history: /var/lib/storebench/history
 #
-# See docs/ci.md for how to record a baseline.
+# See docs/ci.md for the rule, and for how to keep a history on a runner that is deleted after each job.
 name: storebench
 description: Check whether a volume sustains NATS JetStream, and whether it has regressed
 inputs:
@@ -15,12 +15,14 @@ inputs:
   profile:
     description: A built-in profile (quick takes 30 seconds, raft 70) or a profile file
     default: raft
-  baseline:
-    description: A result file to compare with, such as the "run" output of an earlier job
+  history:
+    description: A directory of earlier runs, to compare the run with and to add it to. It is created if it is missing
     default: ""
   fail-on-regression:
-    description: The percentage by which fsync p50, write IOPS or write throughput may be worse than in the baseline
-    default: 20%
+    description: >-
+      With a history, the percentage by which fsync p50, write IOPS, write throughput or read throughput may be worse
+      than the baseline, such as 20%. By default, only lost headroom and slow fsyncs fail
+    default: ""
   fail-on:
     description: The lowest level that fails the step, fail or warn; with never, no verdict fails it
     default: fail
@@ -32,7 +34,7 @@ inputs:
     default: ""
 outputs:
   run:
-    description: Path of the result file, for use as a baseline or with storebench report
+    description: Path of the result file, for storebench report
     value: ${{ steps.check.outputs.run }}
   junit:
     description: Path of the JUnit report, with one test per threshold
@@ -40,6 +42,9 @@ outputs:
   report:
     description: Path of the self-contained HTML report
     value: ${{ steps.check.outputs.report }}
+  trend:
+    description: Path of the HTML page with the trend of the history, if there is one
+    value: ${{ steps.check.outputs.trend }}
 runs:
   using: composite
   steps:
@@ -93,15 +98,18 @@ runs:
       env:
         DIRECTORY: ${{ inputs.directory }}
         PROFILE: ${{ inputs.profile }}
-        BASELINE: ${{ inputs.baseline }}
+        HISTORY: ${{ inputs.history }}
         FAIL_ON_REGRESSION: ${{ inputs.fail-on-regression }}
         FAIL_ON: ${{ inputs.fail-on }}
         ARGS: ${{ inputs.args }}
       run: |
         dir=$(mktemp -d "$RUNNER_TEMP/storebench/run.XXXXXX")
         flags=(--profile "$PROFILE" --fail-on "$FAIL_ON")
-        if [ -n "$BASELINE" ]; then
-          flags+=(--baseline "$BASELINE" --fail-on-regression "$FAIL_ON_REGRESSION")
+        if [ -n "$HISTORY" ]; then
+          flags+=(--history "$HISTORY")
+        fi
+        if [ -n "$FAIL_ON_REGRESSION" ]; then
+          flags+=(--fail-on-regression "$FAIL_ON_REGRESSION")
         fi
         while IFS= read -r flag; do
           if [ -n "$flag" ]; then
@@ -114,5 +122,8 @@ runs:
         if [ -e "$dir/run.json.zst" ]; then
           cat "$dir/summary.md" >>"$GITHUB_STEP_SUMMARY"
           printf '%s\n' "run=$dir/run.json.zst" "junit=$dir/junit.xml" "report=$dir/report.html" >>"$GITHUB_OUTPUT"
+          if [ -n "$HISTORY" ] && "$RUNNER_TEMP/storebench/storebench" compare "$HISTORY" -o html >"$dir/trend.html"; then
+            echo "trend=$dir/trend.html" >>"$GITHUB_OUTPUT"
+          fi
         fi
         exit "$code"

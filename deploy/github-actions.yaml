@@ -1,14 +1,17 @@
-# A GitHub Actions workflow that checks storage classes every night. It fails if a class fails,
-# has no result, or has regressed from its baseline. Copy it to .github/workflows/ and set the
-# image, the classes and the cluster access. To add a baseline, commit a run from the artifacts as
-# baselines/CLASS.json.zst.
+# A GitHub Actions workflow that checks storage classes every night. It fails if a class fails, has no result, or has
+# regressed from its own earlier runs. Copy it to .github/workflows/ and set the image, the classes and the cluster
+# access. See docs/ci.md for the rule.
 name: storage classes
 on:
   workflow_dispatch:
+    inputs:
+      accept:
+        description: A class whose present performance becomes its new baseline
+        default: ""
   schedule:
     - cron: "17 3 * * *"
-permissions:
-  contents: read
+permissions: {}
+concurrency: storebench # two jobs would disturb each other, and one would drop the other's runs from the history
 env:
   STOREBENCH_IMAGE: storebench:1.0 # the name that you gave to make push
   CLASSES: gp3,premium
@@ -16,28 +19,47 @@ jobs:
   check:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6 # for the baselines
       - name: Extract storebench from the image
         run: docker cp "$(docker create "$STOREBENCH_IMAGE"):/storebench" "$RUNNER_TEMP/storebench"
       # Add a step that writes a kubeconfig here.
+
+      # A cache cannot be changed, so each night restores the latest and saves a new one. GitHub deletes a cache that
+      # is unused for 7 days; the artifact has a copy.
+      - name: Restore the history
+        uses: actions/cache/restore@v5
+        with:
+          path: history
+          key: storebench-history-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: storebench-history-
+      - name: Accept a new level
+        if: inputs.accept != ''
+        env:
+          CLASS: ${{ inputs.accept }}
+        run: |
+          mkdir -p history/former
+          mv "history/$CLASS"-????????T??????Z-????.json.zst history/former/
       - name: Check the classes
         run: |
-          "$RUNNER_TEMP/storebench" k8s check --storage-class "$CLASSES" --size 20Gi --dir runs \
+          "$RUNNER_TEMP/storebench" k8s check --storage-class "$CLASSES" --size 20Gi --history history \
             -o classes.json -o classes.xml -o classes.md
-      - name: Test for regressions
-        run: |
-          jq -r '.candidates[] | "\(.name) \(.runs[0].file)"' classes.json | while read -r class run; do
-            if [ -e "baselines/$class.json.zst" ]; then
-              "$RUNNER_TEMP/storebench" compare "baselines/$class.json.zst" "$run" --fail-on-regression 20%
-            fi
-          done
+      - name: Save the history
+        if: always() && hashFiles('history/**') != ''
+        uses: actions/cache/save@v5
+        with:
+          path: history
+          key: storebench-history-${{ github.run_id }}-${{ github.run_attempt }}
       - name: Publish the summary
         if: always() && hashFiles('classes.md') != ''
         run: cat classes.md >>"$GITHUB_STEP_SUMMARY"
+      - name: Chart the trend
+        if: always() && hashFiles('history/**') != ''
+        run: |
+          "$RUNNER_TEMP/storebench" compare history -o trend.html
       - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: storebench
           path: |
-            runs
+            history
             classes.*
+            trend.html

@@ -14,8 +14,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// workflowStep is a step in action.yml.
-type workflowStep struct{ Name, Uses, Run, If string }
+// workflowStep is a step in action.yml or in a workflow.
+type workflowStep struct {
+	Name, Uses, Run, If string
+	Env, With           map[string]string
+}
 
 // TestAction runs the steps of the GitHub action without a release, and with a fake binary that prints
 // its arguments.
@@ -49,21 +52,21 @@ func TestAction(t *testing.T) {
 	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || string(output) != "source=true\n" {
 		t.Errorf("outputs without a release = %q, %v, want source=true", output, err)
 	}
-	write("storebench/storebench", "#!/bin/sh\nfor a; do echo \"<$a>\"; case $a in *=*/*) touch \"${a#*=}\";; esac; done\nexit 3\n")
-	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "BASELINE=old.json", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--duration=20s")
+	write("storebench/storebench", "#!/bin/sh\nfor a; do echo \"<$a>\"; case $a in *=*/*) touch \"${a#*=}\";; esac; done\n[ $1 = compare ] || exit 3\n")
+	out, err := run("check the volume", "DIRECTORY=/mnt/my data", "PROFILE=quick", "FAIL_ON=warn", "HISTORY=runs", "FAIL_ON_REGRESSION=20%", "ARGS=--label=class=gp3\n\n--duration=20s")
 	var code *exec.ExitError
 	if !errors.As(err, &code) || code.ExitCode() != 3 {
 		t.Errorf("step error = %v, want exit code 3", err)
 	}
-	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--baseline>\n<old.json>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--duration=20s>\n"
+	want := "<check>\n<--profile>\n<quick>\n<--fail-on>\n<warn>\n<--history>\n<runs>\n<--fail-on-regression>\n<20%>\n<--label=class=gp3>\n<--duration=20s>\n"
 	if !strings.HasPrefix(out, want) {
 		t.Errorf("arguments:\n%s\nwant prefix:\n%s", out, want)
 	}
 	if !strings.HasSuffix(out, "<-->\n</mnt/my data>\n") {
 		t.Errorf("arguments:\n%s\nwant the directory last, after --", out)
 	}
-	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || !strings.Contains(string(output), "run.json.zst\njunit=") {
-		t.Errorf("outputs = %q, %v, want run and junit", output, err)
+	if output, err := os.ReadFile(filepath.Join(dir, "output")); err != nil || !strings.Contains(string(output), "run.json.zst\njunit=") || !strings.HasSuffix(string(output), "trend.html\n") {
+		t.Errorf("outputs = %q, %v, want run, junit and trend", output, err)
 	}
 }
 

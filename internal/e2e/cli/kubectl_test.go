@@ -29,10 +29,11 @@ import (
 
 // kubectl is a fake kubectl in the scripts' PATH. It accepts only the commands that storebench
 // needs, responds with Kubernetes API types, and runs a pod's command as a process. The
-// cluster's state is in the directory given as --kubeconfig:
+// cluster's state is in the directory given as --kubeconfig or $KUBECONFIG:
 //
 //	data/CLASS    the volume of a storage class
 //	jobs/NAME/    job.json, and the pod's log, termination message and exit code
+//	recorded/CLASS/  logs, of which each pod of the class takes the first instead of running its command
 //	unreachable   makes the next delete time out
 //	namespaced    denies listing the storage classes, as the edit role does
 //	forbidden     denied arguments of kubectl auth can-i, one per line
@@ -49,7 +50,7 @@ const testImage = "registry.example.com/storebench:1.0"
 
 // kubectlMain is the main function of the fake kubectl.
 func kubectlMain() {
-	var k kubectl
+	k := kubectl{os.Getenv("KUBECONFIG")}
 	args := slices.DeleteFunc(os.Args[1:], func(arg string) bool {
 		dir, ok := strings.CutPrefix(arg, "--kubeconfig=")
 		if ok {
@@ -195,6 +196,12 @@ func (k kubectl) runPod(name string) error {
 	job, err := k.job(name)
 	if err != nil {
 		return err
+	}
+	if recorded, _ := filepath.Glob(filepath.Join(k.dir, "recorded", classOf(job), "*")); recorded != nil {
+		if err := os.Rename(recorded[0], filepath.Join(dir, "log")); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, "code"), []byte("0"), 0o644)
 	}
 	volume := filepath.Join(k.dir, "data", classOf(job))
 	var args []string
