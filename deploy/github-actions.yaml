@@ -10,7 +10,8 @@ on:
         default: ""
   schedule:
     - cron: "17 3 * * *"
-permissions: {}
+permissions:
+  actions: read # for the last artifact
 concurrency: storebench # two jobs would disturb each other, and one would drop the other's runs from the history
 env:
   STOREBENCH_IMAGE: storebench:1.0 # the name that you gave to make push
@@ -23,14 +24,27 @@ jobs:
         run: docker cp "$(docker create "$STOREBENCH_IMAGE"):/storebench" "$RUNNER_TEMP/storebench"
       # Add a step that writes a kubeconfig here.
 
-      # A cache cannot be changed, so each night restores the latest and saves a new one. GitHub deletes a cache that
-      # is unused for 7 days; the artifact has a copy.
+      # A cache cannot be changed, so each night restores the latest and saves a new one.
       - name: Restore the history
         uses: actions/cache/restore@v5
         with:
           path: history
           key: storebench-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: storebench-history-
+      # GitHub deletes a cache that is unused for 7 days. The first night has no artifact either.
+      - name: Recover the history from the last artifact
+        if: hashFiles('history/**') == ''
+        continue-on-error: true
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          last=$(gh run list --workflow "$GITHUB_WORKFLOW" --event schedule --status completed --limit 1 \
+            --json databaseId --jq '.[].databaseId')
+          if [ -n "$last" ]; then
+            gh run download "$last" --name storebench --dir last
+            mv last/history history
+          fi
       - name: Accept a new level
         if: inputs.accept != ''
         env:

@@ -53,8 +53,13 @@ type FirstRun struct {
 	Changes       []Change `json:"changes,omitempty"`
 }
 
-// HeadroomID is the Change.ID of the headroom that the speed of the volume gives.
-const HeadroomID = "headroom"
+// The values of Change.ID that are no metrics.
+const (
+	// HeadroomID is the headroom that the speed of the volume gives.
+	HeadroomID = "headroom"
+	// CapacityHeadroomID is that headroom without the tail latencies, which varies much less between runs.
+	CapacityHeadroomID = "capacity_headroom"
+)
 
 // Change compares one metric with its baseline.
 type Change struct {

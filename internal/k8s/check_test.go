@@ -143,7 +143,73 @@ func TestCheck(t *testing.T) {
 				t.Errorf("%s: warnings and hints %s lack %q", test.name, notes, test.note)
 			}
 		}
+		checkWithHistory(t)
 	})
+}
+
+// nightCluster returns recorded runs with the given speeds, each on a new volume. Further pods do not start.
+type nightCluster struct {
+	Kubectl
+	t      *testing.T
+	speeds []float64
+	jobs   int
+}
+
+func (c *nightCluster) Create(context.Context, manifest.Job) error {
+	c.jobs++
+	return nil
+}
+
+func (c *nightCluster) Status(context.Context, manifest.Job) (JobStatus, error) {
+	if c.jobs > len(c.speeds) {
+		return JobStatus{Problem: Problem{Message: "no free volume", Permanent: true}}, nil
+	}
+	return JobStatus{State: Ended, Pod: "pod", Volume: fmt.Sprint("pv-", c.jobs)}, nil
+}
+
+func (c *nightCluster) Log(context.Context, string) ([]byte, error) {
+	return render.NewCheck(runtest.Night(c.t, "../..", "gp3", c.jobs, c.speeds[c.jobs-1])).File().EncodeLog()
+}
+
+func (c *nightCluster) Delete(context.Context, manifest.Job) error { return nil }
+
+// checkWithHistory tests the second run of a class. It is part of TestCheck, whose bubble it needs.
+func checkWithHistory(t *testing.T) {
+	jobs, err := manifest.Jobs(manifest.Options{Classes: []string{"gp3"}, Image: "storebench", Size: "1Gi", Deadline: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	history := compare.NewHistory([]compare.Entry{compare.NewEntry(runtest.Night(t, "../..", "gp3", 0, 1), "")})
+	for _, test := range []struct {
+		speeds []float64
+		want   results.Status
+		notes  []string // in the warnings and hints
+	}{
+		{[]float64{1}, results.Pass, []string{"pv-1"}},
+		{[]float64{0.5, 1}, results.Pass, []string{"pv-1", "pv-2"}},
+		{[]float64{0.5, 0.5}, results.Fail, nil},
+		{[]float64{0.5}, results.Inconclusive, []string{"pv-1", "could not be measured once more: no free volume"}},
+	} {
+		saved := 0
+		check := &Check{
+			Cluster: &nightCluster{t: t, speeds: test.speeds}, Jobs: jobs, Parallel: 1, History: history,
+			Save: func(context.Context, string, *results.Run) (string, error) {
+				saved++
+				return "", nil
+			},
+			Progress: func(string) {}, ErrorText: error.Error,
+		}
+		check.Run(t.Context())
+		c, err := check.Compare()
+		if err != nil || *c.Status != test.want || saved != len(test.speeds) {
+			t.Fatalf("%v: got %+v, %v with %d saved runs; want %s", test.speeds, c, err, saved, test.want)
+		}
+		for _, note := range test.notes {
+			if notes := fmt.Sprint(c.Warnings, c.Hints); !strings.Contains(notes, note) {
+				t.Errorf("%v: warnings and hints %s lack %q", test.speeds, notes, note)
+			}
+		}
+	}
 }
 
 func runCheck(ctx context.Context, t *testing.T, o manifest.Options, parallel int) (*fakeCluster, *compare.Comparison) {

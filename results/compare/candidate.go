@@ -174,12 +174,16 @@ func (c *Candidate) evaluate() {
 	c.Metrics = operationLatencies(c.Worst.Run.Rounds)
 }
 
-// candidateOf evaluates a single run, so that it can be ranked.
+// candidateOf evaluates a single run without its gate, so that it can be ranked.
 func candidateOf(s Source) *Candidate {
+	gate := s.Run.Gate
+	s.Run = withoutGate(s.Run)
 	v := evaluate.Run(s.Run)
+	entry := entryOf(s.Run, v, s.File)
+	entry.Gate = gate // a regressed run is no baseline
 	c := &Candidate{
 		Worst: s, Verdict: new(v.Status), Durability: v.Durability, Headroom: v.Headroom,
-		Findings: v.Findings, Missing: v.Missing, entries: []Entry{entryOf(s.Run, v, s.File)},
+		Findings: v.Findings, Missing: v.Missing, entries: []Entry{entry},
 	}
 	if problems := v.Problems(); len(problems) > 0 {
 		c.Problem = &problems[0]

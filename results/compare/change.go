@@ -2,9 +2,9 @@ package compare
 
 // This file has the rule of the regression gate:
 //
-// A run has regressed if its headroom fell 1.5-fold (through a tail latency, to under 15×) or a latency rose 1.5-fold
-// to over 2 ms, and by more than the noise of its baseline. With a threshold of the user's, a latency or a rate has
-// regressed if it is worse by more than that, whatever the noise.
+// A run has regressed if its headroom fell or a latency rose 1.5-fold within the range that matters to the workload,
+// and by more than the noise of its baseline. With a threshold of the user's, a latency or a rate has regressed if it
+// is worse by more than that, whatever the noise.
 
 import (
 	"math"
@@ -16,16 +16,19 @@ import (
 	"storebench/results/measure"
 )
 
-// The bounds of the rule. docs/validation.md#the-regression-gate has the runs that tested them.
+// regressionFactor lies between the drift of an unchanged disk, up to 1.3-fold in 17 runs, and a halving.
+// docs/validation.md#the-regression-gate has the runs that tested the rule.
+const regressionFactor = 1.5
+
+// The ends of the ranges that matter. A better value counts as the end.
 const (
-	// RegressionFactor lies between the drift of an unchanged disk, up to 1.3-fold in 17 runs, and a halving.
-	RegressionFactor = 1.5
-	// AmpleHeadroom is the headroom from which a tail latency does not count. The slowest write of an unchanged disk
-	// gave headrooms between 15× and 70× in 14 runs.
-	AmpleHeadroom = 15
-	// HarmlessLatency is the median latency, in seconds, up to which a rise cannot matter. The fsync p50 of a fast
-	// disk drifts by up to 1.9-fold below it.
-	HarmlessLatency = 2e-3
+	// ampleHeadroom is above what the slowest write of a healthy disk can cause: on an unchanged one, that write gave
+	// headrooms between 15× and 70× in 14 runs.
+	ampleHeadroom = 20
+	// ampleCapacityHeadroom is where the workload needs less than 1% of the volume.
+	ampleCapacityHeadroom = 100
+	// harmlessLatency is in seconds. Below it, the fsync p50 of a fast disk drifts by up to 1.9-fold.
+	harmlessLatency = 1.5e-3
 )
 
 const (
@@ -51,11 +54,7 @@ func changesFrom(baseline []Entry, values []Value, threshold *float64) (changes 
 			ID: v.ID, Name: v.Name, Unit: v.Unit, Base: measure.Median(samples), New: v.Value, Noise: noiseOf(samples),
 		}
 		c.Outcome = outcomeOf(c)
-		counted := c
-		if v.ID == results.HeadroomID && v.Value >= AmpleHeadroom {
-			counted.New = v.WithoutTails
-		}
-		if isRegression(counted, threshold) {
+		if isRegression(c, samples, threshold) {
 			c.Outcome = results.Regressed
 		}
 		changes = append(changes, c)
@@ -97,20 +96,37 @@ func outcomeOf(c results.Change) results.ChangeOutcome {
 	return results.WithinNoise
 }
 
-// isRegression applies the rule to a change.
-func isRegression(c results.Change, threshold *float64) bool {
-	large := slowdown(c) > max(RegressionFactor, c.Noise)
-	allowed := threshold != nil && worsening(c) <= *threshold
+// isRegression applies the rule to a change from the samples of its baseline.
+func isRegression(c results.Change, samples []float64, threshold *float64) bool {
 	switch {
-	case allowed:
+	case threshold != nil && worsening(c) <= *threshold:
 		return false
-	case c.ID == results.HeadroomID:
-		return large
-	case threshold != nil:
+	case threshold != nil && !isHeadroom(c.Unit):
 		return true
+	case !isHeadroom(c.Unit) && !isLatency(c): // a rate matters through the headroom
+		return false
 	}
-	return large && isLatency(c) && c.New > HarmlessLatency
+	var baseline []float64
+	for _, x := range samples {
+		baseline = append(baseline, withinRange(c, x))
+	}
+	c.Base = measure.Median(baseline)
+	c.New = withinRange(c, c.New)
+	return slowdown(c) > max(regressionFactor, noiseOf(baseline))
 }
+
+// withinRange limits a value of the headroom or the latency of c to the range that matters.
+func withinRange(c results.Change, x float64) float64 {
+	switch c.ID {
+	case results.HeadroomID:
+		return min(x, ampleHeadroom)
+	case results.CapacityHeadroomID:
+		return min(x, ampleCapacityHeadroom)
+	}
+	return max(x, harmlessLatency)
+}
+
+func isHeadroom(unit units.Unit) bool { return unit == units.Ratio }
 
 // isLatency reports whether less is better, unlike for a rate or the headroom.
 func isLatency(c results.Change) bool { return c.Unit == units.Seconds }

@@ -15,10 +15,7 @@ import (
 
 func TestRule(t *testing.T) {
 	headroom := Value{ID: results.HeadroomID, Unit: units.Ratio}
-	tail := headroom // set by a tail latency, with much more in the other resources
-	tail.WithoutTails = 200
-	tailAndRate := headroom
-	tailAndRate.WithoutTails = 30
+	capacity := Value{ID: results.CapacityHeadroomID, Unit: units.Ratio}
 	fsync := Value{ID: "fsync.p50", Unit: units.Seconds}
 	iops := Value{ID: "write_iops", Unit: units.PerSecond}
 	const ms = 1e-3
@@ -36,16 +33,18 @@ func TestRule(t *testing.T) {
 		{"more headroom", headroom, one(15), 20, nil, results.Better},
 		{"headroom just short of the factor", headroom, one(15), 10.1, nil, results.Worse},
 		{"headroom just beyond the factor", headroom, one(15), 9.9, nil, results.Regressed},
-		{"half of a large headroom", headroom, one(60), 30, nil, results.Regressed},
-		{"a tail latency that leaves ample headroom", tail, one(60), 16, nil, results.Worse},
-		{"a tail latency that does not", tail, one(60), 14, nil, results.Regressed},
-		{"a tail latency hides no other loss", tailAndRate, one(60), 16, nil, results.Regressed},
+		{"headroom that is still ample", headroom, one(60), 13.5, nil, results.Worse},
+		{"headroom that is no longer ample", headroom, one(60), 13, nil, results.Regressed},
+		{"noise above the range does not count", headroom, []float64{70, 36, 18}, 9, nil, results.Regressed},
+		{"capacity that is still ample", capacity, one(2000), 68, nil, results.Worse},
+		{"capacity that is no longer ample", capacity, one(200), 65, nil, results.Regressed},
+		{"half of a small capacity", capacity, one(6), 3, nil, results.Regressed},
 		{"within the noise of an erratic baseline", headroom, erratic, 6, nil, results.WithinNoise},
 		{"beyond the noise of an erratic baseline", headroom, erratic, 4, nil, results.Regressed},
 		{"one outlier in the baseline", headroom, []float64{2, 17, 18}, 8, nil, results.Regressed},
 		{"two runs have no noise of their own", headroom, []float64{2, 18}, 5, nil, results.Regressed},
-		{"a harmless latency", fsync, one(0.3 * ms), 1.9 * ms, nil, results.Worse},
-		{"a latency that matters", fsync, one(1.3 * ms), 2.1 * ms, nil, results.Regressed},
+		{"a harmless latency", fsync, one(0.3 * ms), 2.2 * ms, nil, results.Worse},
+		{"a latency that matters", fsync, one(0.3 * ms), 2.3 * ms, nil, results.Regressed},
 		{"a latency just short of the factor", fsync, one(10 * ms), 14.9 * ms, nil, results.Worse},
 		{"a rate by itself", iops, one(30_000), 3000, nil, results.Worse},
 
@@ -63,7 +62,6 @@ func TestRule(t *testing.T) {
 		with := func(x float64) []Value {
 			v := test.metric
 			v.Value = x
-			v.WithoutTails = max(v.WithoutTails, x)
 			return []Value{v}
 		}
 		var baseline []Entry
@@ -117,7 +115,9 @@ func TestGateOnTwoSides(t *testing.T) {
 			r.Latency.Censor(4, 4, 9000)
 		}
 	}
-	regressed := func(run *results.Run) { run.Gate = &results.Gate{Status: results.Fail} }
+	regressed := func(run *results.Run) {
+		run.Gate = &results.Gate{Status: results.Fail, Changes: []results.Change{{Outcome: results.Regressed}}}
+	}
 	base := side(10)
 	erratic := sources(newRun(t, "erratic", slices.Concat(latencies(1, 5), latencies(1, 15), latencies(1, 400))))
 	for _, test := range []struct {
@@ -141,6 +141,7 @@ func TestGateOnTwoSides(t *testing.T) {
 		{"CPU contention in the new run", base, side(30, withSteal(.3)), results.Inconclusive},
 		{"a disturbed base", side(10, withSteal(.3)), side(10), results.Inconclusive},
 		{"a disturbed run is left out of the base", slices.Concat(base, side(90, withSteal(.3))), side(20), results.Fail},
+		{"a regressed run is left out of the base", slices.Concat(base, side(90, regressed)), side(20), results.Fail},
 		{"a failed base", side(2000), side(10), results.Inconclusive},
 		{"both fail", side(2000), side(2000), results.Fail},
 	} {
@@ -209,7 +210,7 @@ func TestGateOnCPUBoundRate(t *testing.T) {
 
 func TestComparedMetrics(t *testing.T) {
 	for file, want := range map[string][]string{
-		"check":   {"headroom", "fsync.p50", "write_iops", "write_throughput", "read_throughput"},
+		"check":   {"headroom", "capacity_headroom", "fsync.p50", "write_iops", "write_throughput", "read_throughput"},
 		"cluster": {"publish_ack.p50", "erase.p50 (nats-0)", "erase.p50 (nats-1)", "erase.p50 (nats-2)"},
 	} {
 		var got []string

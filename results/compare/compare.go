@@ -120,9 +120,6 @@ func newComparison(groups []Group, o Options) *Comparison {
 	c := &Comparison{Schema: schemaVersion, Tool: o.Tool, Reference: o.Reference, Threshold: o.Threshold}
 	for _, g := range groups {
 		g.Runs = slices.Clone(g.Runs)
-		for i, s := range g.Runs {
-			g.Runs[i].Run = withoutGate(s.Run)
-		}
 		c.Candidates = append(c.Candidates, &Candidate{Group: g})
 	}
 	return c

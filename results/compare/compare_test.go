@@ -101,9 +101,6 @@ func addSkippedStep(run *results.Run) {
 	run.Thresholds = append(run.Thresholds, threshold)
 }
 
-// addExtraStep adds a step whose metric is not compared.
-func addExtraStep(run *results.Run) { runtest.AddScalar(run, metrics.ReplicaLag, 1) }
-
 func TestRanking(t *testing.T) {
 	group := func(name string, ms float64, edits ...func(*results.Run)) Group {
 		return Group{Name: name, Runs: sources(newRun(t, name, latencies(5, ms), slices.Insert(edits, 0, withIOPS(t, 1e4/ms))...))}

@@ -109,7 +109,7 @@ func (h *History) changesOf(e Entry, good []Entry) []results.Change {
 	changes := changesFrom(good[len(good)-count:], e.Values, h.Threshold)
 	for _, decay := range results.ChangesWith(changesFrom(good[:count], e.Values, h.Threshold), results.Regressed) {
 		decay.Initial = true
-		i := slices.IndexFunc(changes, func(c results.Change) bool { return c.Name == decay.Name })
+		i := indexOfChange(changes, decay.Name)
 		if i >= 0 && changes[i].Outcome != results.Regressed {
 			changes[i] = decay
 		}
@@ -117,8 +117,14 @@ func (h *History) changesOf(e Entry, good []Entry) []results.Change {
 	return changes
 }
 
-// confirm completes the gate of a second run. A regression is confirmed if both runs show one, and CPU contention
-// disturbed at most one of them. A warning of the first run stands, as it would in a check that does not repeat.
+// indexOfChange returns the position of the change with a name, or -1.
+func indexOfChange(changes []results.Change, name string) int {
+	return slices.IndexFunc(changes, func(c results.Change) bool { return c.Name == name })
+}
+
+// confirm completes the gate of a second run. A regression is confirmed if both runs show it in the same metric, and
+// CPU contention disturbed at most one of them. It stays open if the second run did not compare that metric, as on
+// another kind of node. A warning of the first run stands, as it would in a check that does not repeat.
 func confirm(gate *results.Gate, second Entry, firstRun *results.Run) {
 	run := withoutGate(firstRun)
 	verdict := evaluate.Run(run)
@@ -127,11 +133,18 @@ func confirm(gate *results.Gate, second Entry, firstRun *results.Run) {
 		ID: first.ID, Verdict: first.Verdict, Disturbed: first.Disturbed, CPUContention: first.CPUContention,
 		Changes: firstRun.Gate.Changes,
 	}
-	bothRegressed := hasRegression(gate.Changes) && hasRegression(firstRun.Gate.Changes)
+	var repeated, notCompared bool
+	for _, regression := range results.ChangesWith(firstRun.Gate.Changes, results.Regressed) {
+		i := indexOfChange(gate.Changes, regression.Name)
+		notCompared = notCompared || i < 0
+		repeated = repeated || i >= 0 && gate.Changes[i].Outcome == results.Regressed
+	}
 	bothDisturbed := first.Disturbed && second.Disturbed
 	switch {
-	case bothRegressed && !bothDisturbed:
+	case repeated && !bothDisturbed:
 		gate.Status = results.Fail
+	case notCompared:
+		gate.Status = max(gate.Status, results.Inconclusive)
 	case len(verdict.With(evaluate.Warned)) > 0:
 		gate.Status = max(gate.Status, results.Warn)
 	}

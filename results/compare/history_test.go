@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -66,6 +67,12 @@ func TestSecondRun(t *testing.T) {
 	}
 	with := func(headroom float64, edits ...func(*results.Run)) *measurement { return &measurement{headroom, edits} }
 	disturbed := withSteal(0.3)
+	moreCPUs := func(run *results.Run) { run.Host.CPUs = 8 }
+	slowFsyncs := func(run *results.Run) {
+		for _, r := range run.Rounds.Readings(metrics.Fsync) {
+			*r.Latency = *runtest.Distribution(runtest.Ops(1000, 9*time.Millisecond))
+		}
+	}
 	for _, test := range []struct {
 		name          string
 		first, second *measurement // second is nil if the check must not repeat
@@ -82,6 +89,8 @@ func TestSecondRun(t *testing.T) {
 		{"disturbed and confirmed", with(7, disturbed), with(7), results.Fail},
 		{"regressed twice, and disturbed twice", with(7, disturbed), with(7, disturbed), results.Inconclusive},
 		{"regressed only in the second run", with(15, disturbed), with(7), results.Inconclusive},
+		{"the second run has another kind of node", with(7), with(7, moreCPUs), results.Inconclusive},
+		{"each run regressed in another metric", with(7), with(15, slowFsyncs), results.Inconclusive},
 		{"a failure is final", with(0.5), nil, results.Fail},
 		{"a disturbed failure is final", with(15, disturbed, withIncident(results.VolumeError)), nil, results.Fail},
 		{"interrupted", with(7, markInterrupted), nil, results.Inconclusive},

@@ -69,7 +69,7 @@ func (c *Comparison) gateOf(candidate *Candidate, gated bool) *results.Gate {
 	values := medianValues(candidate.entries)
 	if c.MixedWorkloads {
 		gate.Baseline = results.Baseline{Earlier: len(all)}
-		values = slices.DeleteFunc(values, func(v Value) bool { return v.ID == results.HeadroomID })
+		values = slices.DeleteFunc(values, func(v Value) bool { return isHeadroom(v.Unit) })
 	}
 	hasBaseline := gate.Baseline.Good > 0
 	if hasBaseline {
@@ -106,14 +106,12 @@ func medianValues(entries []Entry) (medians []Value) {
 		all = append(all, e.Values...)
 	}
 	for _, same := range results.GroupBy(all, func(v Value) string { return v.Name }) {
-		var samples, withoutTails []float64
+		var samples []float64
 		for _, v := range same {
 			samples = append(samples, v.Value)
-			withoutTails = append(withoutTails, v.WithoutTails)
 		}
 		median := same[0]
 		median.Value = measure.Median(samples)
-		median.WithoutTails = measure.Median(withoutTails)
 		medians = append(medians, median)
 	}
 	return medians

@@ -53,11 +53,11 @@ func (v VolumeTrend) WasRepeated(e Entry) bool {
 	})
 }
 
-// RegressedSince returns the first of the regressed runs that no good run has followed, and whether there is one.
+// RegressedSince returns the first of the regressed runs that no pass has followed, and whether there is one.
 // A regression that CPU contention may explain does not count.
 func (v VolumeTrend) RegressedSince() (first Entry, found bool) {
 	for _, e := range slices.Backward(v.Runs) {
-		if e.Good() {
+		if e.Verdict <= results.Warn && !e.Regressed() {
 			break
 		}
 		confirmed := e.Gate.Status == results.Fail

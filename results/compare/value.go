@@ -31,16 +31,16 @@ type Value struct {
 	Name  string     `json:"name"`
 	Unit  units.Unit `json:"unit"`
 	Value float64    `json:"value"`
-	// WithoutTails is set only for the headroom; see evaluate.SpeedHeadroom.
-	WithoutTails float64 `json:"without_tails,omitempty"`
 }
 
 // valuesOf returns the compared metrics that a run has measured. v is its verdict.
 func valuesOf(run *results.Run, v evaluate.Verdict) (values []Value) {
 	if h := evaluate.SpeedHeadroomOf(run, v); h != nil {
-		values = append(values, Value{
-			ID: results.HeadroomID, Name: results.HeadroomID, Unit: units.Ratio, Value: h.Ratio, WithoutTails: h.WithoutTails,
-		})
+		values = append(values, Value{results.HeadroomID, results.HeadroomID, units.Ratio, h.Ratio})
+		if h.WithoutTails > 0 {
+			const id = results.CapacityHeadroomID
+			values = append(values, Value{id, id, units.Ratio, h.WithoutTails})
+		}
 	}
 	for _, m := range comparedMetrics(run) {
 		readings := run.Rounds.Readings(m)

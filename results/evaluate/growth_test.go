@@ -73,6 +73,11 @@ func TestSpeedHeadroom(t *testing.T) {
 		t.Errorf("with a write of 0.5 s: %+v, want 2, and no change without tails", got)
 	}
 
+	overloaded := worsened(healthy, metrics.WriteThroughput, 1000)
+	if got := SpeedHeadroomOf(overloaded, Run(overloaded)); got.Ratio > 1 || got.WithoutTails > 1 {
+		t.Errorf("with a thousandth of the throughput: %+v, want at most 1", got)
+	}
+
 	full := readRecorded(t, "../testdata/corpus/healthy.json.zst")
 	full.Workload.Streams[0].Config.MaxBytes = 1 << 40
 	if v := Run(full); !v.Has(RuleSpace) || speedOf(full) <= 1 {

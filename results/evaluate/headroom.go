@@ -111,8 +111,8 @@ func overallHeadroom(run *results.Run, resources []Headroom, findings []Finding)
 // warning or a failure has a headroom of at most 1, rather than none.
 type SpeedHeadroom struct {
 	Ratio float64
-	// WithoutTails is the ratio by the resources other than tail latencies, which a few slow operations set. It is at
-	// least Ratio, and finite.
+	// WithoutTails is the ratio by the resources other than tail latencies, which a few slow operations set. It is 0
+	// if the IOPS or the throughput were not evaluated.
 	WithoutTails float64
 }
 
@@ -134,8 +134,15 @@ func SpeedHeadroomOf(run *results.Run, v Verdict) *SpeedHeadroom {
 		if missedUnderLoad || f.Rule == RuleStalls {
 			speed.Ratio = min(speed.Ratio, 1)
 		}
+		if missedUnderLoad && !f.Metric().Is(metrics.Histogram) {
+			speed.WithoutTails = min(speed.WithoutTails, 1)
+		}
 	}
-	known := speed.Ratio <= 1 || (len(v.Resources) > 0 && hasMainResources(run, v.Findings))
+	complete := len(v.Resources) > 0 && hasMainResources(run, v.Findings)
+	if !complete {
+		speed.WithoutTails = 0
+	}
+	known := complete || speed.Ratio <= 1
 	if run.ChecksCluster() || !known {
 		return nil
 	}

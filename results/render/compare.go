@@ -446,7 +446,8 @@ func (c Comparison) baselineConclusion() string {
 	case c.MixedWorkloads:
 		return "The gate cannot pass, because the runs have different workloads"
 	case !g.hasBaseline():
-		return "The gate cannot pass, because every run of " + c.Reference + " failed, was undecided or was disturbed"
+		return "The gate cannot pass, because every run of " + c.Reference + " failed, regressed, was undecided or " +
+			"was disturbed"
 	case *c.Status == results.Pass:
 		return "No regression" + g.allowance() + " from " + c.Reference
 	}

@@ -19,8 +19,13 @@ type gate struct{ *results.Gate }
 
 func (g gate) hasBaseline() bool { return g.Baseline.Good > 0 }
 
+// regressions returns those of the last run, or else those of a first run that the second could not refute.
 func (g gate) regressions() []results.Change {
-	return results.ChangesWith(g.Changes, results.Regressed)
+	regressions := results.ChangesWith(g.Changes, results.Regressed)
+	if len(regressions) == 0 && g.Status == results.Inconclusive && g.FirstRun != nil {
+		return results.ChangesWith(g.FirstRun.Changes, results.Regressed)
+	}
+	return regressions
 }
 
 // worse returns the changes for the worse that are no regressions.
@@ -69,9 +74,9 @@ func (g gate) noBaselineReason() string {
 	case b.Earlier > 0:
 		return withDetail("no earlier run is comparable", page.JoinNames(describeSettings(b.Changed)))
 	case len(g.Unreadable) > 0:
-		return "the history has no readable run with this class or path"
+		return "the history has no readable earlier check with this class or path"
 	}
-	return "the history has no run with this class or path"
+	return "the history has no earlier check with this class or path"
 }
 
 // describeSettings returns a text such as "kernel is 6.13, was 6.12" for each change.
@@ -171,7 +176,7 @@ func formatCompared(c results.Change, value float64) string {
 }
 
 func formatComparedValue(v compare.Value) string {
-	if v.ID == results.HeadroomID {
+	if v.Unit == units.Ratio {
 		return formatFactor(v.Value)
 	}
 	return formatValue(v.Value, v.Unit)
@@ -273,14 +278,16 @@ func (d *description) describeRegression(run *results.Run) {
 
 // impact returns what a regression means for the workload.
 func (g gate) impact() string {
-	i := slices.IndexFunc(g.Changes, func(c results.Change) bool { return c.ID == results.HeadroomID })
-	lostHeadroom := i >= 0 && (g.Changes[i].Outcome == results.Worse || g.Changes[i].Outcome == results.Regressed)
-	if !lostHeadroom {
+	for _, c := range slices.Concat(g.regressions(), g.worse()) {
+		if c.ID == results.HeadroomID {
+			return fmt.Sprintf("warnings start at %s the rate of the workload, and started at %s before",
+				formatFactor(c.New), formatFactor(c.Base))
+		}
+	}
+	if slices.ContainsFunc(g.regressions(), func(c results.Change) bool { return c.Unit == units.Seconds }) {
 		return "operations take longer than before, so expect slower acks, failovers or restarts"
 	}
-	headroom := g.Changes[i]
-	return fmt.Sprintf("warnings start at %s the rate of the workload, and started at %s before",
-		formatFactor(headroom.New), formatFactor(headroom.Base))
+	return "it has less capacity for growth and for a catch-up than before"
 }
 
 // unconfirmedReason returns why a regression is not confirmed.
@@ -288,8 +295,18 @@ func (g gate) unconfirmedReason() string {
 	switch {
 	case g.FirstRun == nil:
 		return "this run alone does not confirm that"
-	case len(results.ChangesWith(g.FirstRun.Changes, results.Regressed)) == 0:
-		return "the first run had not regressed"
+	case len(results.ChangesWith(g.Changes, results.Regressed)) == 0:
+		return "the second run could not be compared"
+	case g.sharesRegression():
+		return "CPU contention disturbed both runs"
 	}
-	return "CPU contention disturbed both runs"
+	return "only in the second run"
+}
+
+// sharesRegression reports whether both runs regressed in the same metric.
+func (g gate) sharesRegression() bool {
+	first := results.ChangesWith(g.FirstRun.Changes, results.Regressed)
+	return slices.ContainsFunc(g.regressions(), func(c results.Change) bool {
+		return slices.ContainsFunc(first, func(other results.Change) bool { return other.Name == c.Name })
+	})
 }

@@ -45,6 +45,8 @@ func TestGateInReports(t *testing.T) {
 	older := good()
 	older.Profile.Version--
 	at := func(speed float64) *results.Run { return night(t, "gp3", 1, speed) }
+	otherNode := at(0.5)
+	otherNode.Host.CPUs++
 	type runs = []*results.Run
 	for name, tt := range map[string]struct {
 		history, measured runs
@@ -53,7 +55,7 @@ func TestGateInReports(t *testing.T) {
 		junit             string // the element in the gate's test case
 	}{
 		"first night": {nil, runs{at(1)},
-			"No baseline, so nothing was compared: the history has no run", ghWarning, "skipped"},
+			"No baseline, so nothing was compared: the history has no earlier check", ghWarning, "skipped"},
 		"upgrade": {runs{older}, runs{at(1)},
 			"no earlier run is comparable (profile version is", ghWarning, "skipped"},
 		"no good run": {runs{disturbed(good())}, runs{at(1)},
@@ -68,6 +70,8 @@ func TestGateInReports(t *testing.T) {
 			"lost 25% of the CPU time", ghNotice, "system-out"},
 		"confirmed": {runs{good()}, runs{at(0.5), at(0.5)},
 			"headroom -", ghError, "failure"},
+		"not comparable the second time": {runs{good()}, runs{at(0.5), otherNode},
+			"regressed (headroom -", ghError, "error"},
 		"not confirmed": {runs{good()}, runs{disturbed(at(0.5)), disturbed(at(0.5))},
 			"headroom -", ghError, "error"},
 	} {
@@ -143,7 +147,8 @@ func TestTrend(t *testing.T) {
 		got = append(got, fmt.Sprint(c.title, ": ", len(c.Series[0].X), len(c.Dots), len(labeled), len(c.Events)))
 	}
 	want := []string{
-		"Headroom, as a multiple of the workload: 5 2 2 1", "fsync latency: 5 2 0 1", "IOPS: 5 2 0 1", "Throughput: 5 4 0 1",
+		"Headroom, as a multiple of the workload: 5 2 2 1", "Capacity headroom: the same without tail latencies: 5 2 2 1",
+		"fsync latency: 5 2 0 1", "IOPS: 5 2 0 1", "Throughput: 5 4 0 1",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the charts have these points, dots, labels and new baselines: %q, want %q", got, want)

@@ -83,7 +83,7 @@ func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04"
 // trendMetric is a compared metric in a trend.
 type trendMetric struct {
 	id     string
-	header string // of its column, short enough for 80 columns
+	header string // of its column, short enough for 80 columns; "" for no column
 	label  string // of its line
 	chart  string // the title of its chart, which adjacent metrics may share
 }
@@ -91,6 +91,7 @@ type trendMetric struct {
 // trendMetrics are the metrics that a trend shows, if a volume has them. The last is that of a running cluster.
 var trendMetrics = []trendMetric{
 	{results.HeadroomID, "headroom", "headroom", "Headroom, as a multiple of the workload"},
+	{results.CapacityHeadroomID, "", "capacity headroom", "Capacity headroom: the same without tail latencies"},
 	{"fsync.p50", "fsync", "fsync p50", "fsync latency"},
 	{"write_iops", "IOPS", "write IOPS", "IOPS"},
 	{"write_throughput", "write", "write", "Throughput"},
@@ -111,7 +112,7 @@ func trendTable(v compare.VolumeTrend) page.Part {
 		Title: "Runs of " + v.Name, Columns: []string{"date (UTC)", "verdict"}, KeepTogether: true,
 		Footnote: "Latencies are the p50 in ms, and throughput is in MB/s.",
 	}
-	shown := metricsOf(v)
+	shown := slices.DeleteFunc(metricsOf(v), func(m trendMetric) bool { return m.header == "" })
 	for _, m := range shown {
 		p.Columns = append(p.Columns, "#"+m.header)
 	}
@@ -179,7 +180,7 @@ func (c *chart) addTrend(v compare.VolumeTrend, m trendMetric, color string) {
 		if value == nil {
 			continue
 		}
-		if m.id != results.HeadroomID { // a ratio would be shown as a percentage
+		if value.Unit != units.Ratio { // it would be shown as a percentage
 			c.Unit = value.Unit
 		}
 		line.add(dateX(e.Started), value.Value)

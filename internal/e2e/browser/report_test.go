@@ -80,8 +80,8 @@ func TestReportsInBrowser(t *testing.T) {
 		{6, []string{"report", sample("capacity")}},
 		{10, []string{"report", sample("bench"), "--histogram"}},
 		{0, []string{"compare", sample("check"), sample("slow")}},
-		{8, []string{"compare", history(t, 90, "gp3", "premium")}},
-		{4, []string{"compare", history(t, 2, "gp3")}},
+		{10, []string{"compare", history(t, 90, "gp3", "premium")}},
+		{5, []string{"compare", history(t, 2, "gp3")}},
 		{0, []string{"plan", "--requirements", "--stored", "100GiB"}},
 		{0, []string{"doctor", "../../doctor/testdata/logs/hang/nats-0.log.gz"}},
 	} {

@@ -20,13 +20,13 @@ import (
 	"storebench/results/render"
 )
 
-// workflow runs the steps of deploy/github-actions.yaml as GitHub would, against the fake kubectl. Only the cache and
-// the cluster outlast a night.
+// workflow runs the steps of deploy/github-actions.yaml as GitHub would, against the fake kubectl. Only the cache, the
+// artifact and the cluster outlast a night.
 type workflow struct {
 	t       *testing.T
 	env     map[string]string
 	steps   []workflowStep
-	bin     string // has the fake docker
+	bin     string // has the fake docker and gh, and the link artifact to the last workspace
 	cluster string
 	cache   string // the latest; "" if there is none
 	hours   int    // the time of the latest run
@@ -54,6 +54,9 @@ func newWorkflow(t *testing.T) *workflow {
 	w.must(os.Mkdir(filepath.Join(w.cluster, "jobs"), 0o755))
 	docker := fmt.Sprintf("#!/bin/sh\n[ $1 = create ] || cp '%s' \"$3\"\n", clitest.Path)
 	w.must(os.WriteFile(filepath.Join(w.bin, "docker"), []byte(docker), 0o755))
+	gh := "#!/bin/sh\nartifact=$(dirname $0)/artifact\n[ -e $artifact ] || exit 0\n" +
+		"if [ $2 = list ]; then echo 1; else mkdir $7 && cp -r $artifact/history $7; fi\n"
+	w.must(os.WriteFile(filepath.Join(w.bin, "gh"), []byte(gh), 0o755))
 	return w
 }
 
@@ -95,6 +98,10 @@ func (w *workflow) run(accept string) (n night) {
 		case "actions/cache/save":
 			w.cache = w.t.TempDir()
 			w.must(os.CopyFS(w.cache, os.DirFS(cached)))
+		case "actions/upload-artifact":
+			link := filepath.Join(w.bin, "artifact")
+			w.must(os.RemoveAll(link))
+			w.must(os.Symlink(workspace, link))
 		case "":
 			script := exec.Command("bash", "-e", "-c", step.Run)
 			script.Dir = workspace
@@ -133,8 +140,9 @@ func (w *workflow) holds(condition, workspace, accept string, failed bool) bool 
 	case condition == "inputs.accept != ''":
 		return accept != ""
 	case hashes:
-		matches, _ := fs.Glob(os.DirFS(workspace), strings.TrimSuffix(pattern, "') != ''"))
-		return matches != nil
+		pattern, comparison, _ := strings.Cut(pattern, "') ")
+		matches, _ := fs.Glob(os.DirFS(workspace), pattern)
+		return (matches != nil) == (comparison == "!= ''")
 	}
 	w.t.Fatalf("unknown condition %q", condition)
 	return false
@@ -192,6 +200,7 @@ func TestWorkflow(t *testing.T) {
 
 	w.queue("gp3", 0.3, 0.3)
 	w.queue("premium", 0.5, 0.5) // as fast as gp3 used to be
+	w.cache = ""                 // the artifact replaces it
 	regressed := w.run("")
 	expect("two regressed classes", regressed, both, nil, "Regression in premium (headroom -", ", gp3 (headroom -")
 	if !strings.Contains(regressed.trend, "9 runs of 2 volumes. Regressed: gp3 since 2027-01-01, premium since") {

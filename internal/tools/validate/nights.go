@@ -114,8 +114,8 @@ func (n *nights) unchanged(ctx context.Context, t trial, busy bool) (_ observati
 	return observation{describeNight(run), gradeOf(green, false)}, nil
 }
 
-// degraded checks the degraded disk against a copy of the history. A miss is harmless if half of the headroom
-// remains, or an ample one.
+// degraded checks the degraded disk against a copy of the history. A miss is harmless unless the headroom was
+// halved to under 10×.
 func (n *nights) degraded(ctx context.Context, t trial, d degradation) (_ observation, err error) {
 	history := filepath.Join(cmp.Or(n.saveDir, t.dir), t.name)
 	if err := os.CopyFS(history, os.DirFS(n.history())); err != nil {
@@ -141,7 +141,7 @@ func (n *nights) degraded(ctx context.Context, t trial, d degradation) (_ observ
 		return observation{}, err
 	}
 	matters := func(c results.Change) bool {
-		return c.ID == results.HeadroomID && c.Ratio() <= 0.5 && c.New < compare.AmpleHeadroom
+		return c.ID == results.HeadroomID && c.Ratio() <= 0.5 && c.New < 10
 	}
 	caught := run.Gate.Status == results.Fail
 	return observation{describeNight(run), gradeOf(caught, !slices.ContainsFunc(run.Gate.Changes, matters))}, nil
@@ -186,8 +186,10 @@ func describeNight(run *results.Run) string {
 	verdict := evaluate.Run(run)
 	entry := compare.NewEntry(run, "")
 	parts := []string{describeVerdict(verdict.Status, verdict.Findings)}
-	if headroom := entry.Value(results.HeadroomID); headroom != nil {
-		parts = append(parts, fmt.Sprintf("headroom %.1f×", headroom.Value))
+	for _, id := range []string{results.HeadroomID, results.CapacityHeadroomID} {
+		if headroom := entry.Value(id); headroom != nil {
+			parts = append(parts, fmt.Sprintf("%s %.1f×", id, headroom.Value))
+		}
 	}
 	for _, c := range run.Gate.Changes {
 		if c.Outcome == results.Regressed || c.Outcome == results.Worse {
