@@ -22,8 +22,8 @@ const regressionFactor = 1.5
 
 // The ends of the ranges that matter. A better value counts as the end.
 const (
-	// ampleHeadroom is above what the slowest write of a healthy disk can cause: on an unchanged one, that write gave
-	// headrooms between 15× and 70× in 14 runs.
+	// ampleHeadroom keeps the slowest write of a healthy disk from causing a regression. On an unchanged disk, that
+	// write gave headrooms between 15× and 70× in 14 runs.
 	ampleHeadroom = 20
 	// ampleCapacityHeadroom is where the workload needs less than 1% of the volume.
 	ampleCapacityHeadroom = 100

@@ -63,7 +63,7 @@ func TestGateInReports(t *testing.T) {
 		"unchanged": {runs{good()}, runs{at(1)},
 			"No regression from the baseline (1 good run up to 2027-01-01).", ghNotice, "system-out"},
 		"worse": {runs{good()}, runs{at(0.75)},
-			"write_throughput -25%", ghWarning, "system-out"},
+			"write_throughput -25%", ghNotice, "system-out"},
 		"refuted": {runs{good()}, runs{at(0.5), at(1)},
 			"Measured twice: the first run (20270102T000000Z-0067, PASS) regressed (headroom -", ghNotice, "system-out"},
 		"disturbed": {runs{good()}, runs{disturbed(at(1)), at(1)},

@@ -72,13 +72,12 @@ func (r Check) writeAnnotations(w io.Writer, o Options) error {
 	return writeAnnotations(w, annotations)
 }
 
-// annotationLevel returns the level of the annotation on a gate. One that compared nothing, or passed a change for the
-// worse, is a warning.
+// annotationLevel returns the level of the annotation on a gate. One that compared nothing is a warning.
 func (g gate) annotationLevel() string {
 	switch {
 	case g.Status > results.Warn:
 		return ghError
-	case !g.hasBaseline(), len(g.worse()) > 0:
+	case !g.hasBaseline():
 		return ghWarning
 	}
 	return ghNotice
