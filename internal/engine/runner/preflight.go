@@ -30,12 +30,14 @@ func (r *session) preflight(ctx context.Context) error {
 		}
 	}
 	r.fitSteps(Limits(r.result, r.Reserve))
-	// The step with the most parallel I/O needs the highest limits, so the advice suffices for all.
-	widest := slices.MaxFunc(r.steps, func(a, b *step) int {
-		return cmp.Compare(a.Probe.Info().ParallelIO, b.Probe.Info().ParallelIO)
+	// The step with the most parallel I/O needs the highest limits. It comes first, so that the advice suffices for all.
+	widestFirst := slices.SortedFunc(slices.Values(r.steps), func(a, b *step) int {
+		return cmp.Compare(b.Probe.Info().ParallelIO, a.Probe.Info().ParallelIO)
 	})
-	if err := widest.checkResourceLimits(); err != nil {
-		return err
+	for _, s := range widestFirst {
+		if err := s.checkResourceLimits(); err != nil {
+			return err
+		}
 	}
 	if err := r.checkSpace(); err != nil {
 		return err
