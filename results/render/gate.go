@@ -41,7 +41,7 @@ func (g gate) describeOutcome() string {
 		return "No baseline, so nothing was compared: " + g.noBaselineReason() + "."
 	}
 	from := fmt.Sprintf("%s from the baseline (%s up to %s)", g.allowance(),
-		units.Plural(g.Baseline.Good, "good run"), formatDate(g.Baseline.Latest))
+		units.Plural(min(g.Baseline.Good, compare.BaselineRuns), "good run"), formatDate(g.Baseline.Latest))
 	outcome := "No regression" + from
 	switch {
 	case g.Status == results.Fail:
