@@ -19,6 +19,9 @@ type gate struct{ *results.Gate }
 
 func (g gate) hasBaseline() bool { return g.Baseline.Good > 0 }
 
+// hasCompared reports whether any metric was compared with the baseline.
+func (g gate) hasCompared() bool { return g.hasBaseline() && len(g.Changes) > 0 }
+
 // regressions returns those of the last run, or else those of a first run that the second could not refute.
 func (g gate) regressions() []results.Change {
 	regressions := results.ChangesWith(g.Changes, results.Regressed)
@@ -48,6 +51,8 @@ func (g gate) describeOutcome() string {
 		outcome = "Regression" + from + ": " + listChanges(g.regressions())
 	case g.Status == results.Inconclusive:
 		outcome = "Possible regression" + from + ": " + listChanges(g.regressions())
+	case !g.hasCompared():
+		outcome = "Nothing was compared: the run measured none of the metrics of its baseline"
 	case len(g.worse()) > 0:
 		outcome += ", but worse: " + listChanges(g.worse())
 	}

@@ -47,6 +47,8 @@ func TestGateInReports(t *testing.T) {
 	at := func(speed float64) *results.Run { return night(t, "gp3", 1, speed) }
 	otherNode := at(0.5)
 	otherNode.Host.CPUs++
+	noData := at(1)
+	noData.Rounds = nil
 	type runs = []*results.Run
 	for name, tt := range map[string]struct {
 		history, measured runs
@@ -60,6 +62,8 @@ func TestGateInReports(t *testing.T) {
 			"no earlier run is comparable (profile version is", ghWarning, "skipped"},
 		"no good run": {runs{disturbed(good())}, runs{at(1)},
 			"every comparable earlier run failed, was undecided or was disturbed", ghWarning, "skipped"},
+		"no data": {runs{good()}, runs{noData},
+			"Nothing was compared: the run measured none of the metrics of its baseline.", ghWarning, "skipped"},
 		"unchanged": {runs{good()}, runs{at(1)},
 			"No regression from the baseline (1 good run up to 2027-01-01).", ghNotice, "system-out"},
 		"worse": {runs{good()}, runs{at(0.75)},

@@ -77,7 +77,7 @@ func (g gate) annotationLevel() string {
 	switch {
 	case g.Status > results.Warn:
 		return ghError
-	case !g.hasBaseline():
+	case !g.hasCompared():
 		return ghWarning
 	}
 	return ghNotice

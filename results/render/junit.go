@@ -191,7 +191,7 @@ const noRegressionCase = "no regression"
 
 // junitCase returns the test case of a comparison with a history. It is skipped if nothing was compared.
 func (g gate) junitCase(class, message string, o Options) junit.Testcase {
-	if g.Status == results.Pass && !g.hasBaseline() {
+	if g.Status == results.Pass && !g.hasCompared() {
 		return junitSkippedCase(class, noRegressionCase, message)
 	}
 	return junitStatusCase(class, noRegressionCase, g.Status, message, o)
