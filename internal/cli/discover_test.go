@@ -325,7 +325,8 @@ func TestDefinitionFiles(t *testing.T) {
 		}
 		if tt.sameAs != "" {
 			byFlags, _ := order(tt.sameAs)
-			required, _, _ := strings.Cut(byFlags, " Assumes ")
+			answer := byFlags[strings.Index(byFlags, "REQUIRED "):]
+			required, _, _ := strings.Cut(answer, " Assumes ")
 			tt.want = append(tt.want, required)
 		}
 		for _, want := range tt.want {

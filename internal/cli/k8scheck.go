@@ -323,7 +323,7 @@ type classList struct {
 func (l classList) Page() page.Page {
 	p := page.Page{Command: "k8s check"}
 	if len(l.Classes) == 0 {
-		p.Lines = page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}
+		p.Answer = page.Lines{{Name: "classes", Value: "the cluster has none: install a provisioner"}}
 		return p
 	}
 	var names []string
@@ -340,7 +340,7 @@ func (l classList) Page() page.Page {
 	}
 	command := append([]string{"storebench", "k8s", "check"}, l.flags...)
 	command = append(command, "--storage-class", strings.Join(names, ","), "--size", "20Gi")
-	p.Lines = page.Lines{{Name: "to check", Value: "`" + escape.ShellJoin(command...) + "`"}}
+	p.Answer = page.Lines{{Name: "to check", Value: "`" + escape.ShellJoin(command...) + "`"}}
 	p.Parts = []page.Part{part}
 	return p
 }

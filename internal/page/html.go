@@ -12,8 +12,8 @@ import (
 
 // HTML writes the page as one self-contained HTML file.
 func (p Page) HTML(w io.Writer) error {
-	headline := p.Lines[0]
-	p.Lines = p.Lines[1:]
+	headline := p.Answer[0]
+	p.Answer = p.Answer[1:]
 	return writeHTML(w, struct {
 		Page
 		Heading, Summary string

@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"storebench/internal/escape"
@@ -11,8 +12,8 @@ import (
 // Markdown writes the page as GitHub-flavored Markdown.
 func (p Page) Markdown(w io.Writer) error {
 	var out strings.Builder
-	fmt.Fprintf(&out, "## %s: %s\n", escapeMarkdown(p.Lines[0].Name), escapeMarkdown(p.Lines[0].Value))
-	writeMarkdownLines(&out, p.Lines[1:])
+	fmt.Fprintf(&out, "## %s: %s\n", escapeMarkdown(p.Answer[0].Name), escapeMarkdown(p.Answer[0].Value))
+	writeMarkdownLines(&out, slices.Concat(p.Answer[1:], p.Scope))
 	for _, part := range p.Parts {
 		if !part.Empty() {
 			part.writeMarkdown(&out)

@@ -11,16 +11,21 @@ import (
 	"time"
 )
 
-// Page is a short summary followed by parts with details.
+// Page is a report: its answer, what the answer is about, and parts with the evidence. HTML and Markdown have them
+// in that order. Text ends with the answer instead, so that it is next to the prompt.
 type Page struct {
 	Command string // the command, such as "doctor", or its subject
 	Status  string // the name of a results.Status, or empty
-	Lines   Lines  // the first is the headline
+	Answer  Lines  // the first is the headline
+	Scope   Lines  // such as the volume and the workload
+	Lead    Figure // the chart that decides the answer; HTML only
 	Parts   []Part
 	Footer  []string // paragraphs below the parts
-	Lead    Figure   // follows the headline; HTML only
 	Script  Figure   // draws the figures of the parts
 }
+
+// OnlyAnswer returns the page with nothing but its answer.
+func (p Page) OnlyAnswer() Page { return Page{Command: p.Command, Status: p.Status, Answer: p.Answer} }
 
 // WithoutDetails returns the page without the parts that are collapsed by default.
 func (p Page) WithoutDetails() Page {

@@ -9,7 +9,7 @@ import (
 
 var sample = Page{
 	Command: "doctor", Status: "fail",
-	Lines: Lines{
+	Answer: Lines{
 		{"FAILING", "the storage under nats-0 is too slow"},
 		{"fix", "1. inspect the disk: `iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`"},
 		{"", "2. wait"},
@@ -40,12 +40,7 @@ type document struct{ Content Page }
 func (d document) Page() Page { return d.Content }
 
 func TestText(t *testing.T) {
-	const want = `FAILING   the storage under nats-0 is too slow
-fix       1. inspect the disk:
-          ` + "`iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`" + `
-          2. wait
-
-device (fail): the device was saturated
+	const want = `device (fail): the device was saturated
   evidence  nats-0: 99% utilization
 
 Long names
@@ -64,6 +59,11 @@ nats-0  a response that is long enough to be wrapped inside its column
 
 Over time
   no-quorum  │▁ █│
+
+FAILING   the storage under nats-0 is too slow
+fix       1. inspect the disk:
+          ` + "`iostat -x 5 --with --so --many --flags --that --it --fits --on --no --line --at --all`" + `
+          2. wait
 `
 	if got := render(t, "text", sample); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -75,7 +75,7 @@ func TestWidth(t *testing.T) {
 	for columns, lines := range map[string]int{"60": 27, "80": 24, "120": 20, "200": 18} {
 		t.Setenv("COLUMNS", columns)
 		text := render(t, "text", sample)
-		if n := strings.Count(text, "\n"); n != lines || !strings.Contains(text, "`"+strings.Split(sample.Lines[1].Value, "`")[1]+"`") {
+		if n := strings.Count(text, "\n"); n != lines || !strings.Contains(text, "`"+strings.Split(sample.Answer[1].Value, "`")[1]+"`") {
 			t.Errorf("%s columns: %d lines, want %d\n%s", columns, n, lines, text)
 		}
 	}
@@ -83,7 +83,7 @@ func TestWidth(t *testing.T) {
 
 // TestColor checks that color changes neither text nor alignment.
 func TestColor(t *testing.T) {
-	p := Page{Status: "fail", Lines: Lines{{"FAIL", "high latency"}}, Parts: []Part{
+	p := Page{Status: "fail", Answer: Lines{{"FAIL", "high latency"}}, Parts: []Part{
 		{Status: "warn", Title: "WARN device", Text: "busy"},
 		{Title: "Thresholds", Columns: []string{"metric", "status", "#headroom"}, RowStatus: []string{"fail", "pass"}, Rows: [][]string{{"storm", "fail", ""}, {"fsync", "pass", "2.00×"}}},
 	}}
@@ -133,7 +133,7 @@ func TestHTML(t *testing.T) {
 func TestEscaping(t *testing.T) {
 	const untrusted = "\x1b[31mred\x07\u202e<b>@octocat|`<i>@octocat\x1b`"
 	for _, format := range []string{"text", "markdown", "html", "json"} {
-		got := render(t, format, Page{Lines: Lines{{untrusted, untrusted}, {untrusted, untrusted}}, Parts: []Part{
+		got := render(t, format, Page{Answer: Lines{{untrusted, untrusted}, {untrusted, untrusted}}, Parts: []Part{
 			{Title: untrusted, Text: untrusted, Lines: Lines{{untrusted, untrusted}}, Columns: []string{untrusted, untrusted}, Rows: [][]string{{untrusted, untrusted}}, Footnote: untrusted, Strip: Strip{Rows: []StripRow{{untrusted, []int64{1}}}}},
 		}})
 		if format == "markdown" { // code spans need no escaping
@@ -155,7 +155,7 @@ func TestEscaping(t *testing.T) {
 // TestKeepTogether checks that text is wrapped more narrowly before a table is split.
 func TestKeepTogether(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
-	p := Page{Lines: Lines{{"COMPARED", "1 metric"}}, Parts: []Part{{KeepTogether: true, Columns: []string{"metric", "#change", "#base", "#new", "reason"}, Rows: [][]string{
+	p := Page{Answer: Lines{{"COMPARED", "1 metric"}}, Parts: []Part{{KeepTogether: true, Columns: []string{"metric", "#change", "#base", "#new", "reason"}, Rows: [][]string{
 		{"fsync-sequential fdatasync p50", "-83%", "482 MiB/s", "82.5 MiB/s", "CPU contention (29%, 28%)"},
 		{"drain", "+1%", "2 s", "2 s", "too few rounds (4, 3)"},
 	}}}}

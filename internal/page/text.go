@@ -47,14 +47,12 @@ func (p Page) Text(w io.Writer) error {
 }
 
 func (out *printer) writePage(p Page) {
-	if lines := p.Lines; len(lines) > 0 {
-		out.writeColored(p.Status, lines[0].Name, func(out *printer) { out.writeSummary(lines) })
-	}
+	out.writeLines("", p.Scope)
 	for _, part := range p.Parts {
 		if part.Empty() {
 			continue
 		}
-		out.WriteByte('\n')
+		out.startSection()
 		word, _, _ := strings.Cut(strings.ReplaceAll(part.Title, ",", " "), " ")
 		out.writeColored(part.Status, word, func(out *printer) {
 			switch {
@@ -86,9 +84,20 @@ func (out *printer) writePage(p Page) {
 	}
 	for i, paragraph := range p.Footer {
 		if i == 0 {
-			out.WriteByte('\n')
+			out.startSection()
 		}
 		out.writeWrapped("", 2, paragraph)
+	}
+	if len(p.Answer) > 0 {
+		out.startSection()
+		out.writeColored(p.Status, p.Answer[0].Name, func(out *printer) { out.writeSummary(p.Answer) })
+	}
+}
+
+// startSection separates what follows from any earlier output by an empty line.
+func (out *printer) startSection() {
+	if out.Len() > 0 {
+		out.WriteByte('\n')
 	}
 }
 

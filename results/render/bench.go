@@ -39,29 +39,15 @@ func (r Bench) Write(w io.Writer, format string, o Options) error {
 	case "summary":
 		return writeJSON(w, r.summary())
 	}
-	terminal := format == "text"
-	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o, terminal) })
+	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o) })
 }
 
-// page lays out a table for each probe, and the conclusions. The conclusions come first, except on a
-// terminal, where they come last so that they are next to the prompt.
-func (r Bench) page(figures *chartSet, o Options, terminal bool) page.Page {
-	p := page.Page{Command: r.Volume.Path, Lines: r.header()}
-	if figures.enabled() {
-		title := page.Line{Name: "Benchmark", Value: "Latency distributions of nats-server's storage operations"}
-		p.Lines = slices.Insert(p.Lines, 0, title)
-	}
-	brief := terminal && o.Detail == Brief
-	if !brief {
-		p.Parts = r.resultParts(figures, o)
-	}
-	conclusions := page.BulletList("Conclusions", r.conclusions()...)
-	notes := page.BulletList("Notes", r.notes()...)
-	if terminal {
-		p.Parts = append(p.Parts, notes, conclusions)
-	} else {
-		p.Parts = slices.Insert(p.Parts, 0, conclusions, notes)
-	}
+// page lays out the conclusions, and a table for each probe.
+func (r Bench) page(figures *chartSet, o Options) page.Page {
+	p := page.Page{Command: r.Volume.Path, Scope: r.header()}
+	p.Answer.Add("Benchmark", "Latency distributions of nats-server's storage operations")
+	p.Answer.Add("", r.conclusions()...)
+	p.Parts = append(r.resultParts(figures, o), page.BulletList("Notes", r.notes()...))
 	return p
 }
 

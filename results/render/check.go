@@ -71,12 +71,13 @@ func (r Check) writeLog(w io.Writer, o Options) error {
 // page lays out the report for HTML and Markdown, with the verdict first.
 func (r Check) page(figures *chartSet) page.Page {
 	p := page.Page{Command: r.Run.Volume.Path, Status: r.Verdict.Status.String()}
-	p.Lines.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
-	p.Lines.Add("Expect", r.describePromise())
-	p.Lines.Add("Headroom", r.describeHeadroom())
-	p.Lines.Add("Undecided", r.describeUndecided())
-	p.Lines.Add("Baseline", r.describeGate())
-	p.Lines = slices.Concat(p.Lines, r.explain().lines(), assumptionLines(r.Run.Assumptions), r.header())
+	p.Answer.Add(statusLabel(r.Verdict.Status), r.describeVerdict()+" "+r.thresholdCounts())
+	p.Answer.Add("Expect", r.describePromise())
+	p.Answer.Add("Headroom", r.describeHeadroom())
+	p.Answer.Add("Undecided", r.describeUndecided())
+	p.Answer.Add("Baseline", r.describeGate())
+	p.Answer = slices.Concat(p.Answer, r.explain().lines(), assumptionLines(r.Run.Assumptions))
+	p.Scope = r.header()
 
 	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
 	servers := r.serversPart()

@@ -30,8 +30,6 @@ func (c Comparison) Write(w io.Writer, format string, o Options) error {
 		return c.writeJUnit(w, o)
 	case "github":
 		return c.writeAnnotations(w)
-	case "text":
-		return c.writeText(w, o)
 	}
 	return writePage(w, format, o, func(*chartSet) page.Page { return c.page() })
 }
@@ -61,39 +59,20 @@ var metricColumns = []struct {
 	{metrics.PublishAck, "ack"},
 }
 
-// writeText writes the page as text, but moves its first lines to the end, next to the prompt: what was
-// compared, and then the conclusion.
-func (c Comparison) writeText(w io.Writer, o Options) error {
-	p := c.page()
-	scope := c.scopeLines()
-	conclusion := page.Page{Status: p.Status, Lines: p.Lines[:1]}
-	body := page.Page{Lines: p.Lines[1+len(scope):], Parts: p.Parts}
-	if err := writePage(w, "text", o, func(*chartSet) page.Page { return body }); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(w, "\n"); err != nil {
-		return err
-	}
-	if err := (page.Page{Lines: scope}).Text(w); err != nil {
-		return err
-	}
-	return conclusion.Text(w)
-}
-
-// page lays out a comparison. Its first line is the conclusion, and scopeLines follow.
+// page lays out a comparison.
 func (c Comparison) page() page.Page {
-	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Result", Value: c.conclusion()}}}
+	p := page.Page{Command: "compare", Answer: page.Lines{{Name: "Result", Value: c.conclusion()}}}
 	if c.Status != nil {
 		p.Status = c.Status.String()
-		p.Lines[0].Name = statusLabel(*c.Status)
+		p.Answer[0].Name = statusLabel(*c.Status)
 	}
-	p.Lines = append(p.Lines, c.scopeLines()...)
+	p.Answer = append(p.Answer, c.scopeLines()...)
 	runs := c.Candidates[0].Runs
 	if c.MixedWorkloads {
-		p.Lines.Add("Workload", "differs between the runs")
+		p.Scope.Add("Workload", "differs between the runs")
 	} else if len(runs) > 0 {
-		p.Lines = append(p.Lines, workloadLines(runs[0].Run.Workload)...)
-		p.Lines.Add("Profile", runs[0].Run.Profile.Name)
+		p.Scope = append(p.Scope, workloadLines(runs[0].Run.Workload)...)
+		p.Scope.Add("Profile", runs[0].Run.Profile.Name)
 	}
 
 	var problems []string

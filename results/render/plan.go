@@ -64,7 +64,7 @@ func (r Plan) page(figures *chartSet, brief bool) page.Page {
 	p := page.Page{
 		Command: r.Run.Volume.Path,
 		Status:  r.Verdict.Status.String(),
-		Lines:   r.topLines(atWorkload),
+		Answer:  r.topLines(atWorkload),
 		Parts:   []page.Part{r.problemsPart(atWorkload)},
 	}
 	if brief {

@@ -42,7 +42,7 @@ type Detail int
 // Verbosity levels.
 const (
 	Normal Detail = iota
-	Brief         // only the verdict
+	Brief         // only the answer
 	Full          // also the reasons, and every measurement
 )
 
@@ -58,7 +58,10 @@ func writePage(w io.Writer, format string, o Options, layout func(figures *chart
 	case "markdown":
 		return layout(nil).Markdown(w)
 	case "text":
-		if o.Detail == Full {
+		switch o.Detail {
+		case Brief:
+			return layout(nil).OnlyAnswer().Text(w)
+		case Full:
 			return layout(nil).Text(w)
 		}
 		return layout(nil).WithoutDetails().Text(w)

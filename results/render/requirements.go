@@ -157,15 +157,15 @@ func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.na
 
 func (r Requirements) page(*chartSet) page.Page {
 	p := page.Page{Command: "plan"}
-	p.Lines.Add("REQUIRED", r.headline())
-	p.Lines.Add("INCOMPLETE", r.Incomplete)
-	p.Lines.Add("Warning", r.Warning)
-	p.Lines = append(p.Lines, assumptionLines(r.Assumptions)...)
-	p.Lines.Add("Recovery", r.describeRecovery())
-	p.Lines.Add("Warm-up", r.describeSlowWarmup())
-	p.Lines = append(p.Lines, workloadLines(r.Workload)...)
+	p.Answer.Add("REQUIRED", r.headline())
+	p.Answer.Add("INCOMPLETE", r.Incomplete)
+	p.Answer.Add("Warning", r.Warning)
+	p.Answer = append(p.Answer, assumptionLines(r.Assumptions)...)
+	p.Answer.Add("Recovery", r.describeRecovery())
+	p.Answer.Add("Warm-up", r.describeSlowWarmup())
+	p.Scope = workloadLines(r.Workload)
 	server := r.Workload.Server
-	p.Lines.Add("Server", "sync_interval="+server.SyncInterval.String()+", cipher "+cmp.Or(server.Cipher, "none"))
+	p.Scope.Add("Server", "sync_interval="+server.SyncInterval.String()+", cipher "+cmp.Or(server.Cipher, "none"))
 
 	deciding, lesser := r.needsParts()
 	p.Parts = []page.Part{r.recommendedPart(), r.restartPart(), deciding, page.BulletList("Notes", r.Notes...)}

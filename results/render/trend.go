@@ -21,29 +21,15 @@ func (t Trend) Write(w io.Writer, format string, o Options) error {
 	switch format {
 	case "json", "summary":
 		return writeJSON(w, t.Trend)
-	case "text":
-		return t.writeText(w)
 	}
 	return writePage(w, format, o, t.page)
 }
 
-// writeText writes the runs, and then the state of each volume, so that it is next to the prompt.
-func (t Trend) writeText(w io.Writer) error {
-	p := t.page(nil)
-	if err := (page.Page{Parts: p.Parts}).Text(w); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(w, "\n"); err != nil {
-		return err
-	}
-	return page.Page{Lines: p.Lines}.Text(w)
-}
-
 // page lays out the state of each volume, followed by its charts and its runs.
 func (t Trend) page(figures *chartSet) page.Page {
-	p := page.Page{Command: "compare", Lines: page.Lines{{Name: "Trend", Value: t.conclusion()}}}
+	p := page.Page{Command: "compare", Answer: page.Lines{{Name: "Trend", Value: t.conclusion()}}}
 	for _, v := range t.Volumes {
-		p.Lines.Add("", v.Name+": "+describeLatest(v))
+		p.Answer.Add("", v.Name+": "+describeLatest(v))
 		runs := trendTable(v)
 		if figures.enabled() {
 			p.Parts = append(p.Parts, page.Part{Title: v.Name, Figure: figures.add(trendCharts(v)...)})

@@ -25,10 +25,8 @@ func (s Severity) Status() results.Status {
 // Page lays out the report. A verbose page adds every finding's evidence and each source's details.
 func (r *Report) Page(verbose bool) page.Page {
 	p := page.Page{Command: "doctor", Status: r.Severity.Status().String()}
-	p.Lines.Add(strings.ToUpper(r.Severity.String()), r.Headline)
-	for _, warning := range r.Urgent {
-		p.Parts = append(p.Parts, page.Part{Status: results.Fail.String(), Title: "URGENT", Text: warning})
-	}
+	p.Answer.Add(strings.ToUpper(r.Severity.String()), r.Headline)
+	p.Answer.Add("URGENT", r.Urgent...)
 	p.Parts = append(p.Parts, page.BulletList("Evidence", r.Evidence...), r.stepsPart())
 	for _, a := range r.analyses {
 		p.Parts = append(p.Parts, a.Overview...)

@@ -150,11 +150,7 @@ func TestText(t *testing.T) {
 		Source: Logs, Checked: "2 logs", Findings: []Finding{lostQuorum, slow, crash, advisory},
 		Warnings: []WarningGroup{{Count: 1200, Nodes: []string{"n1"}, First: at, Last: at.Add(time.Minute), Example: "[ERR] TLS handshake error"}},
 	})
-	const want = `FAILING   Storage is too slow on n0 (since 10:02:10 UTC).
-
-URGENT: Do not restart.
-
-Evidence
+	const want = `Evidence
   - slow evidence.
   - quorum evidence.
 
@@ -177,6 +173,9 @@ Other log messages (not interpreted)
 
 Checked: logs (2 logs).
 Not checked: running servers; the store's files; disk latency.
+
+FAILING   Storage is too slow on n0 (since 10:02:10 UTC).
+URGENT    Do not restart.
 `
 	var got strings.Builder
 	if err := r.Page(false).Text(&got); err != nil {
