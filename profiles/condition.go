@@ -1,12 +1,16 @@
 package profiles
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"storebench/profiles/workload"
 )
 
-// Condition restricts a threshold to some workloads. The empty Condition always holds.
+// Condition restricts a threshold to some workloads. It lists the names below, separated by commas, and holds if all
+// of them do. The empty Condition always holds.
 type Condition string
 
 // The conditions that a profile may use.
@@ -16,6 +20,7 @@ const (
 	WhenStored      Condition = "stored" // the size of the store is given, or follows from its limits
 	WhenGets        Condition = "gets"
 	WhenRandomReads Condition = "random-reads" // gets or KV puts
+	WhenEncrypted   Condition = "encrypted"
 	WhenSmallBlocks Condition = "blocks=small"
 	WhenLargeBlocks Condition = "blocks=large" // a stream has blocks of 8 MiB, even if it is encrypted
 	WhenReplicated  Condition = "replicated"
@@ -32,6 +37,7 @@ var conditions = map[Condition]func(workload.Workload) bool{
 	WhenStored:         func(w workload.Workload) bool { return w.StoreSize() > 0 },
 	WhenGets:           func(w workload.Workload) bool { return w.GetRate() > 0 },
 	WhenRandomReads:    workload.Workload.HasRandomReads,
+	WhenEncrypted:      func(w workload.Workload) bool { return w.Server.Encrypted() },
 	WhenSmallBlocks:    func(w workload.Workload) bool { return !hasLargeBlocks(w) },
 	WhenLargeBlocks:    hasLargeBlocks,
 	WhenReplicated:     workload.Workload.Replicated,
@@ -41,11 +47,31 @@ var conditions = map[Condition]func(workload.Workload) bool{
 
 // Holds reports whether c applies to w.
 func (c Condition) Holds(w workload.Workload) bool {
-	test, found := conditions[c]
-	if !found { // the empty Condition
-		return true
+	for _, name := range c.names() {
+		if !conditions[name](w) {
+			return false
+		}
 	}
-	return test(w)
+	return true
+}
+
+// names returns the single conditions that c lists.
+func (c Condition) names() (names []Condition) {
+	isSeparator := func(r rune) bool { return r == ',' || r == ' ' }
+	for name := range strings.FieldsFuncSeq(string(c), isSeparator) {
+		names = append(names, Condition(name))
+	}
+	return names
+}
+
+// validate returns an error if c lists an unknown name.
+func (c Condition) validate() error {
+	for _, name := range c.names() {
+		if conditions[name] == nil {
+			return fmt.Errorf("when must be one of %s, or several with commas", slices.Sorted(maps.Keys(conditions)))
+		}
+	}
+	return nil
 }
 
 // hasSyncedReplicas reports whether w has a replicated stream that gets messages and acks them only after an

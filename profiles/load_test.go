@@ -192,7 +192,7 @@ func TestParseErrors(t *testing.T) {
 		{"duplicate step", "- failover", "- fsync", `19: steps[1]: is listed twice`},
 		{"unknown key of a threshold", "why: it breaks", "why: it breaks\n    whn: sync=always",
 			`23: unknown key "whn" (did you mean`},
-		{"unknown condition", "why:", "when: always\n    why:", `21: when must be one of [blocks=large blocks=small gets`},
+		{"unknown condition", "why:", "when: always\n    why:", `21: when must be one of [blocks=large blocks=small encrypted gets`},
 		{"threshold with a typo", "< 10ms", "< 10mz", `21: unknown unit "mz"; did you mean ms?`},
 		{"unknown metric", "block_write", "blok_write", `21: unknown metric blok_write (did you mean "block_write"?)`},
 		{"no level", "fail: block_write.p99 < 10ms\n    why", "why", `21: a threshold needs either fail or warn`},

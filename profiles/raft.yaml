@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 11
+version: 12
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -152,7 +152,7 @@ thresholds:
     why: When a stream's sync and its state write coincide, which is rare, its publishers wait that long.
     source: A PASS promises acks within 2 s.
   - warn: fsync.p99 < 10ms
-    why: Elections, snapshots and periodic syncs are slow, especially with a small max_concurrent_io.
+    why: Elections, snapshots and periodic syncs wait for fsyncs, so many at once can be slow.
     source: >-
       etcd recommends 10 ms at p99 for a Raft log. This alone warns of a volume with 15 ms flushes; with 50
       ms, the consumers of a real cluster took 28 s to fail over (one run).
@@ -163,13 +163,13 @@ thresholds:
       The test's followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms flushes on
       all three servers, the acks of a real cluster took up to 2.5 s.
   - warn: last_checksum.p50 < 100ms
-    when: blocks=small
+    when: encrypted,blocks=small
     why: Restarts and WriteFullState are slow for encrypted streams, and other I/O queues behind their reads.
     source: >-
       nats-server reads a whole encrypted block for an 8-byte checksum, while it holds the I/O semaphore. This
       alone warns of 100 ms per read with one stream.
   - warn: last_checksum.p50 < 150ms
-    when: blocks=large
+    when: encrypted,blocks=large
     why: Restarts and WriteFullState are slow for encrypted streams, and other I/O queues behind their reads.
     source: A large max_bytes gives blocks of 8 MiB, which took 96 ms on a healthy volume of 125 MB/s (one run).
   - warn: write_full_state.p50 < 100ms

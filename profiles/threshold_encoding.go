@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -39,8 +37,8 @@ func (text thresholdText) parse() (Threshold, error) {
 	if hasFail == hasWarn {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	if text.When != "" && conditions[text.When] == nil {
-		return Threshold{}, fmt.Errorf("when must be one of %s", slices.Sorted(maps.Keys(conditions)))
+	if err := text.When.validate(); err != nil {
+		return Threshold{}, err
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
 	if hasWarn {

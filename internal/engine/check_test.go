@@ -211,7 +211,7 @@ func thresholdsOn(run *results.Run, metric metrics.Metric) (all []string) {
 	return all
 }
 
-// Every built-in profile bounds the filestore operations and stalls, and passes on a fast volume.
+// Every built-in profile bounds the operations and stalls of an encrypted filestore, and passes on a fast volume.
 func TestBuiltinThresholds(t *testing.T) {
 	bounded := []metrics.Metric{
 		metrics.Fsync, metrics.BlockWrite, metrics.LastChecksum, metrics.WriteFullState, metrics.IOStall,
@@ -221,7 +221,9 @@ func TestBuiltinThresholds(t *testing.T) {
 		values[metrics.CatchupMissing], values[metrics.CatchupErrors] = 0, 0
 	}
 	for _, name := range profiles.Names() {
-		run := v.check(t, newRequest(t, name))
+		req := newRequest(t, name)
+		req.Profile.Workload.Server.Cipher = workload.CipherChaCha
+		run := v.check(t, req)
 		for _, m := range bounded {
 			if len(thresholdsOn(run, m)) == 0 {
 				t.Errorf("%s has no threshold on %s", name, m)

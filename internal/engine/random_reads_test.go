@@ -8,6 +8,7 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/metrics"
 	"storebench/internal/units"
+	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/evaluate"
 	"storebench/results/measure"
@@ -124,6 +125,7 @@ func TestLastChecksumThresholdFollowsBlockSize(t *testing.T) {
 	volume.change = func(_ runner.Step, values map[metrics.Metric]float64) { values[metrics.LastChecksum] = 0.12 }
 	for config, want := range map[string]results.Status{"{}": results.Warn, "{max_bytes: 1GiB}": results.Pass} {
 		req := newRequest(t, "raft", "workload: {streams: [{count: 1, rate: 10, size: 1KiB, config: "+config+"}]}")
+		req.Profile.Workload.Server.Cipher = workload.CipherChaCha
 		if got := evaluate.Run(volume.check(t, req)).Status; got != want {
 			t.Errorf("%s: %s, want %s", config, got, want)
 		}

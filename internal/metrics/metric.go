@@ -136,8 +136,8 @@ const (
 	Share
 	// Derived marks a metric that no round has: evaluation computes it from the demand and the capacity.
 	Derived
-	// Elapsed marks the duration of a whole event, such as a start-up. Reports show it in seconds, and any
-	// other time in milliseconds.
+	// Elapsed marks the duration of a whole event, such as a start-up or a backlog. Reports show it in seconds,
+	// and the latency of an operation in milliseconds.
 	Elapsed
 )
 
@@ -169,7 +169,7 @@ var definitions = []Definition{
 	{Delivery, "delivery", units.Seconds, Histogram | Operation, "from a publish until a consumer has the message"},
 	{VoteWrite, "vote write", units.Seconds, Histogram | Isolated, "durable write of a Raft term and vote"},
 
-	{Backlog, "workload backlog, sustained", units.Seconds, 0,
+	{Backlog, "workload backlog, sustained", units.Seconds, Elapsed,
 		"age of the oldest message or get that is not done, at its lowest in the last quarter of the round"},
 	{StreamUtilization, "stream busy with fsyncs", units.Ratio, 0,
 		"share of the time in which the busiest stream stores or removes messages that need one fsync after another"},

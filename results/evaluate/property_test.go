@@ -131,13 +131,18 @@ func withFraction(run *results.Run, fraction float64) *results.Run {
 	return run
 }
 
-// withContention returns run with one kind of CPU contention in all rounds from a given one.
+// withContention returns run with one kind of CPU contention in all rounds from a given one. A round that
+// already had more keeps that.
 func withContention(run *results.Run, from int, random *rand.Rand) *results.Run {
 	kinds := []measure.CPU{{Busy: 0.6, Steal: 0.4}, {Busy: 0.2, Own: 0.2, Throttled: 0.7}, {Busy: 1, Own: 0.1}, {Busy: 0.8, Own: 0.8}}
 	cpu := kinds[random.IntN(len(kinds))]
 	run = cloneRun(run)
 	for i := from; i < len(run.Rounds); i++ {
-		run.Rounds[i].System.CPU = &cpu
+		changed := run.Rounds[i]
+		changed.System.CPU = &cpu
+		if (measure.Rounds{changed}).CPUUse().Limit() >= run.Rounds[i:i+1].CPUUse().Limit() {
+			run.Rounds[i] = changed
+		}
 	}
 	return run
 }

@@ -82,6 +82,9 @@ func (d *description) describeVolumeCause(run *results.Run) {
 		d.evidence = []string{"the fsync rate is below the message rate"}
 	}
 	d.evidence = append(d.evidence, d.volumeEvidence(run)...)
+	if name == cause.Device && d.AboutShortage() { // the evidence already names the volume
+		d.cause = ""
+	}
 
 	// A rule or an incident has its own fix, which points to the volume or the kernel log. That fix does not
 	// help if the cause is above the device, or is CPU contention.

@@ -26,12 +26,11 @@ type chart struct {
 	Stacked   bool `json:"stacked,omitempty"`
 	Tall      bool `json:"tall,omitempty"`
 
-	Series  []series  `json:"series"`
-	Levels  []mark    `json:"levels,omitempty"`  // horizontal lines at Y
-	Events  []mark    `json:"events,omitempty"`  // vertical lines at X
-	Targets []mark    `json:"targets,omitempty"` // thresholds at one point of the series with the same color
-	Dots    []mark    `json:"dots,omitempty"`    // labeled points
-	Time    *timeAxis `json:"time,omitempty"`    // set for byClock
+	Series []series  `json:"series"`
+	Levels []mark    `json:"levels,omitempty"` // horizontal lines at Y
+	Events []mark    `json:"events,omitempty"` // vertical lines at X
+	Dots   []mark    `json:"dots,omitempty"`   // labeled points
+	Time   *timeAxis `json:"time,omitempty"`   // set for byClock
 
 	title    string
 	finding  string // the problem that the chart shows, if any

@@ -24,15 +24,16 @@ func pageCharts(t *testing.T, r Report) (charts []chart) {
 	return charts
 }
 
-// leadText returns the HTML between the verdict and the summary, with the labels of the chart there.
+// leadText returns the HTML between the workload and the first section, with the labels of the chart there.
 func leadText(t *testing.T, r Report) string {
 	t.Helper()
-	_, text, _ := strings.Cut(output(t, r, "html"), "</header>")
-	text, _, _ = strings.Cut(text, "<dl>")
+	_, text, _ := strings.Cut(output(t, r, "html"), "<dt>Workload</dt>")
+	_, text, _ = strings.Cut(text, "</dl>")
+	text, _, _ = strings.Cut(text, "<section")
 	if strings.Contains(text, `data-chart="0"`) {
 		text, _, _ = strings.Cut(text, "<details>")
 		c := pageCharts(t, r)[0]
-		for _, m := range slices.Concat(c.Levels, c.Events, c.Targets, c.Dots) {
+		for _, m := range slices.Concat(c.Levels, c.Events, c.Dots) {
 			text += "\n" + m.Label
 		}
 	}
@@ -41,7 +42,7 @@ func leadText(t *testing.T, r Report) string {
 
 func TestFirstChartShowsTheDecidingFinding(t *testing.T) {
 	for name, want := range map[string][]string{
-		"healthy":           {"Latency by percentile", "p99 warns at 10 ms"},
+		"healthy":           {"Margin to each threshold", "share of IOPS"},
 		"fsync-15ms":        {"Latency by percentile", "fsync p99: ", "p99 warns at 10 ms"},
 		"iops-50":           {"IOPS: ", "volume's max", "workload needs", "fails at"},
 		"stall-5s":          {"Latency over time", "I/O stall max: ", "I/O stall fails at 2 s"},
@@ -54,6 +55,18 @@ func TestFirstChartShowsTheDecidingFinding(t *testing.T) {
 	}
 	if got := leadText(t, corpusCheck(t, "noop-fsync")); got != "" {
 		t.Errorf("a chart of speed precedes a finding about durability:\n%s", got)
+	}
+}
+
+// Below the deciding chart, every other chart of a check or a plan is folded.
+func TestOtherChartsAreFolded(t *testing.T) {
+	for name, r := range map[string]Report{
+		"pass": corpusCheck(t, "healthy"), "fail": corpusCheck(t, "iops-50"), "plan": NewPlan(planRun(t)),
+	} {
+		unfolded, _, found := strings.Cut(output(t, r, "html"), "<summary>More charts</summary>")
+		if n := strings.Count(unfolded, "<figure>"); !found || n != 1 {
+			t.Errorf("%s: %d charts are not folded, want 1", name, n)
+		}
 	}
 }
 
@@ -125,7 +138,7 @@ func TestPlanChartsWhatSetItsLimit(t *testing.T) {
 		change func(*results.Plan)
 		want   []string
 	}{
-		{func(*results.Plan) {}, []string{"Trials: share of IOPS", "At 1,250 msg/s", "fails at 100%", "FAIL", "limit"}},
+		{func(*results.Plan) {}, []string{"Trials: share of IOPS", "At 1,250 msg/s", "fails at 100%", "FAIL (IOPS)", "limit"}},
 		{func(p *results.Plan) {
 			runtest.AddScalar(&p.Check, metrics.Startup, 1000)
 			warnUnless(t, &p.Check, "startup < 900s", "The server is killed.")

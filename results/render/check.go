@@ -87,12 +87,12 @@ func (r Check) page(figures *chartSet) page.Page {
 		thresholds.Title = "Steady state"
 		servers = withTitle(servers, "Latency by leader (p50/max, ms)", "server")
 	}
-	charts := page.Part{Title: "Charts"}
+	charts := page.Part{Title: "More charts"}
 	p.Lead, charts.Figure = r.figures(figures)
 	p.Parts = slices.Concat(
-		[]page.Part{latency, servers, charts, headroomPart(r.Verdict), thresholds, r.rulesPart()},
-		r.gateParts(), r.optionalParts(figures),
-		[]page.Part{page.BulletList("Notes", r.allNotes()...)}, r.detailParts(noLoadSuffix))
+		[]page.Part{latency, servers, thresholds, r.rulesPart()}, r.gateParts(), r.optionalParts(figures),
+		[]page.Part{page.BulletList("Notes", r.allNotes()...)},
+		folded(charts, headroomPart(r.Verdict)), r.detailParts(noLoadSuffix))
 	return p
 }
 

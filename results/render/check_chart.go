@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"storebench/internal/metrics"
 	"storebench/internal/page"
@@ -16,19 +17,18 @@ import (
 	"storebench/results/measure"
 )
 
-// figures returns the lead figure, which illustrates the most severe problem right below the verdict, and the
+// figures returns the lead figure, which illustrates the most severe problem or else the margins of a pass, and the
 // other charts. lead is empty if no figure can show that problem, such as a lack of durability.
 func (r Check) figures(set *chartSet) (lead, others page.Figure) {
 	if !set.enabled() {
 		return page.Figure{}, page.Figure{}
 	}
 	charts, showsFirstProblem := r.charts()
-	problems := r.Verdict.Problems()
-	if showsFirstProblem || len(problems) == 0 {
+	if showsFirstProblem {
 		return set.addWithLead(charts)
 	}
-	deciding := problems[0]
-	if isMeasuredThreshold(deciding) || deciding.Rule == evaluate.RuleSpace {
+	problems := r.Verdict.Problems()
+	if len(problems) == 0 || isMeasuredThreshold(problems[0]) || problems[0].Rule == evaluate.RuleSpace {
 		lead = page.Figure{Template: "bars", Data: r.marginsPart()}
 	}
 	return lead, set.add(charts...)
@@ -253,6 +253,7 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 		axis.roundSeries("test of max writes", seriesColor(2), metrics.WriteThroughput),
 		axis.roundSeries("test of max reads", seriesColor(3), metrics.ReadThroughput))
 	r.addShare(c, metrics.ThroughputShare, func(x float64) string { return formatValue(x, units.BytesPerSecond) })
+	c.note = strings.TrimSpace(c.note + " Writes can peak above that maximum, because they go to the page cache first.")
 	return c
 }
 
@@ -261,7 +262,7 @@ func (r Check) throughputChart(axis *timeAxis) *chart {
 const smallShare = 0.1
 
 // addShare draws a share, which is the workload's demand divided by the volume's capacity, as horizontal
-// lines: the capacities, the demand, and the demand at which the share would reach each threshold.
+// lines: the capacities, the demand, and the demand at which the share would reach its deciding threshold.
 func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) string) {
 	if r.Verdict.Demand == nil {
 		return
@@ -278,10 +279,10 @@ func (r Check) addShare(c *chart, metric metrics.Metric, format func(float64) st
 	}
 	share := evaluate.TotalShare(uses)
 	c.addLevel(demand, withDetail("workload needs "+format(demand), formatValue(share, units.Ratio)), inkColor)
-	for _, t := range r.Run.Thresholds {
-		if t.Metric == metric {
+	for _, f := range r.Verdict.Deciding() {
+		if t := f.Threshold; t.Metric == metric {
 			demandAtThreshold := demand * t.Value / share
-			c.addLevel(demandAtThreshold, describeLevel(t), levelColor(t.Level))
+			c.addLevel(demandAtThreshold, describeLevel(*t), levelColor(t.Level))
 		}
 	}
 	for _, s := range c.Series { // a burst may be far above the capacity
@@ -313,11 +314,12 @@ func (c *chart) addCapacity(measured evaluate.Capacity, format func(float64) str
 }
 
 // marginsPart returns a bar for the margin to each threshold, the worst first. It is the lead figure for a
-// problem that is a single value, and so has no chart.
+// pass, and for a problem that is a single value and so has no chart.
 func (r Check) marginsPart() page.Part {
 	p := page.Part{
 		Title: "Margin to each threshold", Columns: []string{"metric", "#result", "#threshold"}, KeepTogether: true,
-		Footnote: "A bar to the left of the line is a missed threshold.",
+		Footnote: "A bar is the factor by which its result could get worse; to the left of the line, it is a miss. " +
+			"It differs from the headroom, because few results grow in proportion to the rate.",
 	}
 	add := func(outcome evaluate.Outcome, margin float64, cells ...string) {
 		p.Rows = append(p.Rows, cells)

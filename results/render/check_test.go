@@ -108,7 +108,7 @@ func checkEachMetricOnce(t *testing.T, r Check) {
 			if r.Run.Cluster != nil && slices.Contains(serverMetrics, m) {
 				names += "|. " + regexp.QuoteMeta(subject)
 			}
-			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \((\w+-bound|reduced load)\))?  +`+result).FindAllString(text, -1)); n != 1 {
+			if n := len(regexp.MustCompile(`(?m)^(`+names+`)( \((\w+-bound|reduced load|no I/O completed)\))?  +`+result).FindAllString(text, -1)); n != 1 {
 				t.Errorf("%d rows have %s, want 1:\n%s", n, withDetail(string(m), subject), text)
 			}
 		}
@@ -124,7 +124,7 @@ func TestVerboseShowsEachMetricOnce(t *testing.T) {
 		if d.Metric.Is(metrics.Histogram) {
 			runtest.AddStep(every, string(d.Metric), round(d.Metric, 0, ms, 2*ms, 10))
 		} else {
-			runtest.AddScalar(every, d.Metric, 3)
+			runtest.AddScalar(every, d.Metric, 3e4)
 		}
 	}
 	for _, run := range []*results.Run{
@@ -243,7 +243,7 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 func TestRowHasBothLevels(t *testing.T) {
 	text := output(t, NewCheck(sharedFile(t, "../../docs/samples/slow.json.zst").Check), "text")
 	checkContains(t, strings.Join(strings.Fields(text), " "),
-		"< 100% (fails at 150%)", "warnings start near", "(threshold < 150%)")
+		"< 100% (fails at 150%)", "Headroom: none. With the same streams, warnings start by about", "(threshold < 150%)")
 }
 
 func TestFreeSpaceHasARow(t *testing.T) {

@@ -15,9 +15,5 @@ func Example() {
 		fmt.Println(err)
 	}
 	// Output:
-	// INCONCLUSIVE  This run does not show whether the volume sustains the workload.
-	//               Thresholds: 1 inconclusive (0 s, interrupted).
-	// Cause   The run was interrupted. After 0 s: Ctrl-C.
-	// Impact  The results are partial.
-	// Fix     Rerun and let it finish.
+	// INCONCLUSIVE  The run was interrupted after 0 s, before it had a verdict.
 }

@@ -78,7 +78,7 @@ func fastAcksCaveat(run *results.Run, f evaluate.Finding) string {
 	}
 	// The stream groups ran at the same time, so the duration is that of any one of them.
 	seconds := readings.Of(readings[0].Subject).Elapsed()
-	return "The publish ack row does not show this: it covers only " + formatWholeSeconds(seconds) + " of the run."
+	return "The test servers acked quickly, but ran for only " + formatWholeSeconds(seconds) + "."
 }
 
 // titleWithValue returns the title, with the value and the threshold if the finding has them.

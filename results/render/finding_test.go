@@ -99,7 +99,7 @@ func TestDescribe(t *testing.T) {
 
 		{"throughput", []change{shortfall("write_throughput > 400B/s", metrics.WriteThroughput)}, "more throughput",
 			""},
-		{"IOPS", []change{shortfall("write_iops > 400/s", metrics.WriteIOPS)}, "more IOPS (at least 578 IOPS and 6.69 MB/s), or put fewer", ""},
+		{"IOPS", []change{shortfall("write_iops > 400/s", metrics.WriteIOPS)}, "more IOPS (the model requires 578 IOPS and 6.69 MB/s … or put fewer", ""},
 		{"hang after a shortfall",
 			[]change{shortfall("write_iops > 400/s", metrics.WriteIOPS), incident(results.Stalled, "")},
 			"I/O hang … dmesg", "IOPS"},
@@ -165,7 +165,8 @@ func TestEveryFindingIsDescribed(t *testing.T) {
 		for _, f := range evaluate.Run(run).Findings {
 			d := describe(run, f)
 			named := d.title != "" && d.title != "Unknown incident" && d.reasons[0] != ""
-			hasFix := d.fix != "" && f.IsProblem() || d.fix == "" && !f.IsProblem()
+			needsFix := f.IsProblem() && !f.IsIncident(results.Interrupted)
+			hasFix := (d.fix != "") == needsFix
 			if !named || !hasFix || d.cause != "" && len(d.evidence) == 0 {
 				t.Errorf("%s, %s: %q: %v", f.ID(), f.Outcome, d.title, d.lines())
 			}
@@ -195,14 +196,14 @@ func TestSlowStartup(t *testing.T) {
 func TestFullScan(t *testing.T) {
 	for stored, want := range map[units.Size]string{
 		0:    "lagging or replaying consumers, start-up after a crash and full scans (use --stored)",
-		90e9: "A full scan of the largest stream takes 840 s (14 min)",
+		90e9: "a full scan of the largest stream takes 840 s (14 min)",
 	} {
 		run := workloadRun(t)
 		run.Workload.Streams[0].Stored = stored
 		if stored > 0 {
 			runtest.AddScalar(run, metrics.FullScan, 840)
 		}
-		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{})), " "), want)
+		checkContains(t, strings.Join(strings.Fields(outputWith(t, NewCheck(run), "text", Options{Detail: Full})), " "), want)
 	}
 }
 

@@ -203,7 +203,7 @@ func warnRun(t testing.TB) *results.Run {
 	return run
 }
 
-// inconclusiveRun has too few samples, CPU contention and an interruption.
+// inconclusiveRun has too few samples, and CPU contention.
 func inconclusiveRun(t testing.TB) *results.Run {
 	run := passRun(t)
 	short := round(metrics.Fsync, 0, 500*us, 800*us, 60)
@@ -216,7 +216,6 @@ func inconclusiveRun(t testing.TB) *results.Run {
 	run.Incidents = []results.Incident{
 		{Kind: results.OutOfTime, Step: "fsync", Round: 2, At: at, Detail: cut},
 		{Kind: results.OutOfTime, Step: "failover", Round: 2, At: at, Detail: cut},
-		{Kind: results.Interrupted, Step: "fsync", Round: 2, At: at, Detail: "interrupted by the user"},
 	}
 	return run
 }

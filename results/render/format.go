@@ -70,11 +70,14 @@ func formatPercentiles(p measure.Percentiles) formattedPercentiles {
 
 // formatValue formats x with its unit, which is ms for a time. NaN and infinity are shown as missing.
 func formatValue(x float64, unit units.Unit) string {
+	const leastThroughput = 10e3 // bytes per second; less would need many decimals in MB/s
 	switch {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		return missing
 	case unit == units.Seconds:
 		return formatMillis(x) + " ms"
+	case unit == units.BytesPerSecond && x > 0 && x < leastThroughput:
+		return "<" + units.FormatFixed(leastThroughput, unit)
 	}
 	return units.FormatFixed(x, unit)
 }

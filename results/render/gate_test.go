@@ -115,7 +115,7 @@ func TestRegressionReport(t *testing.T) {
 	history.Apply(first, nil)
 	history.Apply(second, first)
 	text := output(t, NewCheck(second), "text")
-	checkContains(t, text, "baseline first run second run", "FAIL This volume has regressed", "× headroom (an estimate",
+	checkContains(t, text, "baseline first run second run", "FAIL This volume has regressed", "Headroom: at most 7.93×",
 		"Impact Warnings start at")
 	if !regexp.MustCompile(`\nwrite_throughput +(\S+ MB/s +){3}-60%`).MatchString(text) {
 		t.Errorf("the table lacks a run:\n%s", text)

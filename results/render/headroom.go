@@ -31,8 +31,9 @@ var resourceNames = map[metrics.Metric]string{
 	metrics.WarmupWait:         "warm-up wait",
 }
 
-// describeHeadroom returns a text such as "3.00× headroom (an estimate for the volume alone): with the same
-// streams, warnings start near 3,000 msg/s (throughput)". It returns "" if the run has no headroom.
+// describeHeadroom returns a text such as "at most 3.00× (an estimate). With the same streams, warnings start by
+// about 3,000 msg/s (throughput)". It is an upper bound, because a latency can grow faster than the rate, and a server
+// can run out of CPUs. describeHeadroom returns "" if the run has no headroom.
 func (r Check) describeHeadroom() string {
 	h := r.Verdict.Headroom
 	if h == nil {
@@ -55,8 +56,11 @@ func (r Check) describeHeadroom() string {
 	if h.Subject != "" {
 		resource += " in " + h.Subject
 	}
-	return fmt.Sprintf("%s headroom (an estimate for the volume alone): with the same streams, %s start near %s (%s)",
-		formatHeadroomRatio(*h), misses, rates, resource)
+	summary := "at most " + formatFactor(h.Ratio) + " (an estimate)"
+	if h.Ratio < 1 {
+		summary = "none"
+	}
+	return fmt.Sprintf("%s. With the same streams, %s start by about %s (%s).", summary, misses, rates, resource)
 }
 
 func (r Check) remainsAtAnyLoad(f evaluate.Finding) bool { return !evaluate.DependsOnLoad(r.Run, f) }

@@ -70,9 +70,7 @@ var incidentTexts = map[results.IncidentKind]incidentText{
 		fix:    "rerun now with a longer --duration: a wake-up delay will not recur, but a real stall will",
 	},
 	results.Interrupted: {
-		title:  "The run was interrupted",
-		impact: "the results are partial",
-		fix:    "rerun and let it finish",
+		title: "The run was interrupted",
 	},
 }
 

@@ -125,7 +125,7 @@ func (r Check) latencyFootnotes(operations []operation) (footnotes []string) {
 		footnotes = append(footnotes, "* Under "+load+".")
 	}
 	if step := r.Run.StepOf(metrics.PublishAck); runsTestCluster(step) && ran(step) {
-		footnotes = append(footnotes, fmt.Sprintf("Acks are from 3 test servers on this machine, at %s with %s.",
+		footnotes = append(footnotes, fmt.Sprintf("Acks are from test servers on this machine, at %s with %s.",
 			formatRate(step.Load.Rate()), units.Plural(step.Load.ConsumerCount(), "consumer")))
 	}
 	if lost := describeLostOperations(operations); lost != "" {

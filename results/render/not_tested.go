@@ -33,7 +33,7 @@ func (r Check) volumeNotTested() []string {
 		items = append(items, "the workload")
 	}
 	if !r.Verdict.NoopSyncTested && !run.Volume.InMemory() {
-		item := "no-op fsync"
+		item := "whether fsync reaches the disk"
 		if !hasBlockDevice {
 			item += " (no device or FUSE daemon is visible)"
 		}

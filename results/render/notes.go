@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/profiles/workload"
@@ -26,7 +27,7 @@ func (r Check) mainNotes() (notes []string) {
 		notes = append(notes, "durability is unknown: "+d.Reason)
 	}
 	if run.StoppedEarly {
-		notes = append(notes, "stopped early because failure was certain; use --fail-fast=false to run to the end")
+		notes = append(notes, "the run ended at its first failure; --fail-fast=false runs all steps")
 	}
 	if !run.ChecksCluster() {
 		notes = append(notes, assumptions(run.Workload)...)
@@ -43,6 +44,9 @@ func (r Check) allNotes() []string {
 	notes := slices.DeleteFunc(slices.Concat(r.mainNotes(), run.Volume.Notes), func(note string) bool {
 		return strings.Contains(run.Volume.Durability.Reason, note) // already shown with the volume
 	})
+	if !run.ChecksCluster() {
+		notes = append(notes, fullStreamsNote(run.Workload), r.fullScanNote())
+	}
 	notes = append(notes, stepNotes(&run.Recording, func(step string) string { return step })...)
 	hasPressure := slices.ContainsFunc(run.Rounds, func(r measure.Round) bool { return r.System.Pressure != nil })
 	if !hasPressure && !run.ChecksCluster() && len(run.Rounds) > 0 {
@@ -185,17 +189,37 @@ func storedAssumption(w workload.Workload, g workload.StreamGroup) string {
 // modelAssumptions returns the notes on how w is modeled, which both a check and the requirements show.
 func modelAssumptions(w workload.Workload) []string {
 	notes := perGroup(w, func(i int) []string { return groupAssumptions(w.Streams[i], w.Server) })
+	return append(notes, randomReadNotes(w)...)
+}
+
+// fullStreamsNote states that the streams of unknown size are run as full ones. It returns "" if w has none.
+func fullStreamsNote(w workload.Workload) string {
 	var unlimited []string
 	for i, g := range w.Streams {
 		if _, known := g.FullSize(); !known && g.DeletesOldest() {
 			unlimited = append(unlimited, w.Subject(i))
 		}
 	}
-	if unlimited != nil {
-		streams := withDetail("streams without limits", strings.Join(unlimited, ", "))
-		notes = append(notes, streams+" are tested as full, so they read old blocks from the disk")
+	if unlimited == nil {
+		return ""
 	}
-	return append(notes, randomReadNotes(w)...)
+	streams := withDetail("streams without limits", strings.Join(unlimited, ", "))
+	return streams + " are tested as full, so they read old blocks from the disk"
+}
+
+// fullScanNote states the duration of a full scan, or returns "" if none was measured.
+func (r Check) fullScanNote() string {
+	seconds := r.Run.Rounds.Readings(metrics.FullScan).Median()
+	measured := seconds > 0
+	if !measured {
+		return ""
+	}
+	stream := "the largest stream"
+	if !allSizesKnown(r.Run.Workload) {
+		stream += " of known size"
+	}
+	return fmt.Sprintf("a full scan of %s takes %s, for which a new filtered consumer or source can block its publishes",
+		stream, formatLongTime(seconds))
 }
 
 // groupAssumptions returns the notes on how one stream group is modeled.

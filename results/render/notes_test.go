@@ -39,7 +39,7 @@ func TestAssumptions(t *testing.T) {
 				w.Streams[0].Name = "orders"
 				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})
 			}
-			notes := assumptions(w)
+			notes := unique(append(assumptions(w), fullStreamsNote(w)))
 			if len(notes) != len(tt.want) {
 				t.Fatalf("got %q, want %q", notes, tt.want)
 			}

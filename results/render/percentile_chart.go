@@ -47,7 +47,6 @@ func sampleCount(d *measure.Distribution) float64 { return float64(max(1, d.Coun
 // with the most severe one.
 func (r Check) percentileChart() *chart {
 	c := newPercentileChart("Latency by percentile")
-	c.note = "Each curve ends at its maximum. A triangle is a threshold: the curve of its color must pass below it."
 	// The samples of the stall probe are weighted by their duration, so its percentiles are not those of
 	// operations.
 	problems := slices.DeleteFunc(r.Verdict.Problems(), func(f evaluate.Finding) bool {
@@ -80,24 +79,8 @@ func (r Check) percentileChart() *chart {
 			curve.Style = faintLine
 		}
 		c.addSeries(curve)
-		c.addTargets(r.Run.Thresholds, m, latencies, curve.Color)
 	}
 	return c
-}
-
-// addTargets marks the thresholds on m at their percentiles, in the color of the curve of latencies.
-func (c *chart) addTargets(
-	thresholds []profiles.Threshold, m metrics.Metric, latencies *measure.Distribution, color string,
-) {
-	for _, t := range thresholds {
-		if t.Metric != m || !c.canShow(t.Value) {
-			continue
-		}
-		if x, ok := percentileX(t.Stat, latencies); ok {
-			label := m.Title() + " " + t.Stat.String() + " " + describeLevel(t)
-			c.Targets = append(c.Targets, mark{X: x, Y: t.Value, Label: label, Color: color})
-		}
-	}
 }
 
 // percentileX returns the x of a statistic on the curve of d. ok is false for a statistic that is not on the

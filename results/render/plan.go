@@ -17,7 +17,6 @@ import (
 	"storebench/results/capacity"
 	"storebench/results/cause"
 	"storebench/results/evaluate"
-	"storebench/results/measure"
 )
 
 // Plan is the report of a plan: a check of the workload as given, and a search for the highest load. Each
@@ -54,43 +53,53 @@ func (r Plan) Write(w io.Writer, format string, o Options) error {
 	case "junit", "github":
 		return r.Check.Write(w, format, o)
 	}
-	brief := format == "text" && o.Detail == Brief
-	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, brief) })
+	if r.interruptedWithoutFault() && o.Detail == Normal && len(r.plan.Trials) == 0 {
+		o.Detail = Brief
+	}
+	return writePage(w, format, o, r.page)
 }
 
 // page lays out a capacity report. The parts that are not folded print on one or two pages.
-func (r Plan) page(figures *chartSet, brief bool) page.Page {
+func (r Plan) page(figures *chartSet) page.Page {
 	atWorkload := " at " + formatRate(r.Run.Workload.Rate())
 	p := page.Page{
 		Command: r.Run.Volume.Path,
 		Status:  r.Verdict.Status.String(),
-		Answer:  r.topLines(atWorkload),
-		Parts:   []page.Part{r.problemsPart(atWorkload)},
-	}
-	if brief {
-		return p
+		Answer:  r.answer(),
+		Scope:   r.scope(atWorkload),
 	}
 	latency := withTitle(r.latencyPart(), "Latency"+atWorkload+" (ms)", "operation")
 	thresholds := withTitle(r.thresholdsPart(), "Capacity and failover"+atWorkload, "metric")
 	notTested := "not tested: " + strings.TrimSuffix(r.describeNotTested(), ".")
 	notes := slices.Concat(r.mainNotes(), r.plan.Notes, []string{notTested})
 	otherNotes := slices.DeleteFunc(r.allNotes(), func(note string) bool { return slices.Contains(notes, note) })
-	trials := r.trialsPart()
-	p.Lead, trials.Figure, latency.Figure = r.figures(figures)
-	p.Parts = slices.Concat(p.Parts,
-		[]page.Part{trials, r.syncPart(atWorkload), page.BulletList("Notes", notes...)},
-		folded(latency, thresholds, r.rulesPart(), page.BulletList("Notes on the check", otherNotes...)),
+	charts := page.Part{Title: "More charts"}
+	p.Lead, charts.Figure = r.figures(figures)
+	p.Parts = slices.Concat(
+		[]page.Part{r.trialsPart(), r.syncPart(atWorkload), page.BulletList("Notes", notes...)},
+		folded(charts, latency, thresholds, r.rulesPart(), page.BulletList("Notes on the check", otherNotes...)),
 		folded(r.optionalParts(figures)...), r.detailParts(atWorkload))
 	return p
 }
 
-// topLines returns the top of the report: the capacity, what was tested, and the verdict of the check.
-// atWorkload names the load of the check, such as " at 800 msg/s".
-func (r Plan) topLines(atWorkload string) (lines page.Lines) {
+// answer returns whether the workload fits, how much fits, and what to change: for the workload if it has a problem, and
+// for a higher load if the workload fits.
+func (r Plan) answer() (lines page.Lines) {
+	if r.interruptedWithoutFault() && r.Capacity.Recommended == nil {
+		return page.Lines{{Name: statusLabel(r.Verdict.Status), Value: "The run was interrupted before it had a result."}}
+	}
+	verdict := fmt.Sprintf("At %s: %s", formatRate(r.Run.Workload.Rate()), uncapitalize(r.describeVerdict()))
+	lines.Add(statusLabel(r.Verdict.Status), verdict)
 	lines.Add("Capacity", r.describeCapacity())
-	lines = append(lines, assumptionLines(r.Run.Assumptions)...)
-	lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
-	lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
+	why := r.explain()
+	why.Impact = ""
+	lines = append(lines, why.lines()...)
+	lines.Add("For more", r.describeUpgrade())
+	return append(lines, assumptionLines(r.Run.Assumptions)...)
+}
+
+// scope returns what was tested. atWorkload names the load of the check, such as " at 800 msg/s".
+func (r Plan) scope(atWorkload string) (lines page.Lines) {
 	for _, line := range r.header() {
 		if line.Name == "Demand" {
 			line.Value += atWorkload
@@ -98,13 +107,12 @@ func (r Plan) topLines(atWorkload string) (lines page.Lines) {
 		lines = append(lines, line)
 	}
 	lines.Add("Delivers", r.describeVolumeRates())
-	lines.Add("Verdict", statusLabel(r.Verdict.Status)+atWorkload+": "+r.describeVerdict())
-	why := r.explain()
-	why.Also = "" // problemsPart lists the other faults
-	return append(lines, why.lines()...)
+	lines.Add("Machine", page.JoinNonEmpty(r.plan.Hostname, describeHost(r.Run.Host)))
+	lines.Add("Date", r.Run.Started.UTC().Format(time.DateOnly))
+	return lines
 }
 
-// describeCapacity states the recommended load, the limit and what to buy for more.
+// describeCapacity states the recommended load and the limit.
 func (r Plan) describeCapacity() string {
 	c := r.Capacity
 	var text string
@@ -139,7 +147,7 @@ func (r Plan) describeCapacity() string {
 	case c.Limit != nil:
 		text += fmt.Sprintf(" Limit: %s, the highest load that did not fail.", formatRate(c.Limit.Rate))
 	}
-	return text + r.describeUpgrade()
+	return text
 }
 
 // limitedByMachine reports whether the test machine ran out of a resource before the volume failed.
@@ -167,28 +175,22 @@ func (r Plan) describeMachineLimit() string {
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
 
-// moreCPUs is an upgrade that several bottlenecks share.
-const moreCPUs = "faster or more CPUs"
-
-// describeUpgrade states what would raise the recommended load, in a sentence after a space. It returns "" if the
-// trials do not show that.
+// describeUpgrade states what would raise the recommended load. It returns "" if that load is below the workload, for
+// which the check has the fix, or if the trials do not show what would.
 func (r Plan) describeUpgrade() string {
 	c := r.Capacity
+	workloadFits := c.Recommended != nil && c.Recommended.Factor >= 1
 	above := r.trialAboveRecommended()
-	var upgrade string
 	switch {
+	case !workloadFits:
+		return ""
 	case above != nil && above.Bottleneck != nil:
-		return fmt.Sprintf(" For %s, get %s.", formatRate(above.Rate), bottleneckUpgrade(above))
-	case c.MachineLimit == measure.ResourceCPUs:
-		upgrade = moreCPUs
-	case c.MachineLimit == measure.ResourceMemory:
-		upgrade = "more memory, or a higher memory limit"
-	case c.EstimatedLimit > 0:
-		upgrade = r.scarcestShareUpgrade()
-	default:
+		return fmt.Sprintf("%s needs %s.", formatRate(above.Rate), bottleneckUpgrade(above))
+	case !r.limitedByMachine():
 		return ""
 	}
-	return " For more, get " + upgrade + "."
+	return "This machine ended the search, not the volume. For the volume that a higher rate needs, " +
+		"run `storebench plan --requirements` with that rate."
 }
 
 // bottleneckUpgrade returns what would remove the bottleneck of a trial.
@@ -204,39 +206,25 @@ func bottleneckUpgrade(trial *capacity.Trial) string {
 	case f.Rule == evaluate.RuleStorageLimit:
 		return "a higher " + limitName(*f.Storage)
 	case aboutStartup && startup.CPUBound():
-		return moreCPUs + ", or allow a longer start-up"
+		return "faster or more CPUs, or a longer time to start"
 	case f.Cause != nil && f.Cause.Name == cause.Semaphore:
 		return "a larger I/O semaphore (max_concurrent_io)"
+	case m == metrics.ThroughputShare && w.RandomReadThroughput() > 0:
+		return "more server memory, or " + fasterVolume(trial.Run)
 	case f.AboutShortage():
-		return memoryOr(fasterVolume(trial.Run), w, m)
-	case aboutStartup, m == metrics.WarmupWait:
-		return "a volume with more throughput"
+		return fasterVolume(trial.Run)
+	case aboutStartup:
+		return "a volume with more read throughput, or a longer time to start"
+	case m == metrics.WarmupWait:
+		return "a volume with " + formatValue(capacity.WarmupThroughput(w, f.Threshold.Value), units.BytesPerSecond)
 	case m == metrics.WriteFullStateSync:
 		return fasterSync(trial.Run, f.Threshold.Value)
 	case m == metrics.Election:
-		return fasterVolume(trial.Run) + ", or use fewer streams and consumers"
+		return fasterVolume(trial.Run) + ", or fewer streams and consumers"
 	case dependsOnFsyncs(w):
 		return fasterFsyncs(trial.Run)
 	}
 	return fasterVolume(trial.Run)
-}
-
-// scarcestShareUpgrade recommends more of the resource that the trials came closest to using up.
-func (r Plan) scarcestShareUpgrade() string {
-	m := scarcestShare(r.Capacity.Trials)
-	volume := "a volume with more throughput"
-	if m == metrics.IOPSShare || evaluate.IOPSLimitThroughput(&r.Run.Recording) {
-		volume = "a volume with more IOPS"
-	}
-	return memoryOr(volume, r.Run.Workload, m)
-}
-
-// memoryOr returns the upgrade to a volume, after one of the memory if that would also lower metric m for w.
-func memoryOr(volume string, w workload.Workload, m metrics.Metric) string {
-	if m == metrics.ThroughputShare && w.RandomReadThroughput() > 0 {
-		return "more server memory, or " + volume
-	}
-	return volume
 }
 
 // describeLoad returns a text such as "800 msg/s of 1 KiB with 3 streams and 34 consumers". The rate alone
@@ -259,19 +247,6 @@ func describeLoad(w workload.Workload, l capacity.Load) string {
 	return rate + " with " + page.JoinNames(parts)
 }
 
-// problemsPart lists every threshold and rule that the workload did not pass.
-func (r Plan) problemsPart(atWorkload string) page.Part {
-	p := page.Part{Title: "Warnings and failures" + atWorkload}
-	for _, f := range firstOfEach(r.Verdict.Problems(), statisticKey) {
-		label := outcomeLabel(f.Outcome)
-		if f.Reason == evaluate.CPUContention {
-			label += " due to CPU contention"
-		}
-		p.Lines.Add("", describe(r.Run, f).titleWithValue()+": "+label)
-	}
-	return p
-}
-
 // closestThreshold returns the threshold with the smallest margin in any trial, among the thresholds on the
 // candidate metrics. It returns nil if the trials measured none.
 func closestThreshold(trials []capacity.Trial, candidates ...metrics.Metric) (closest *profiles.Threshold) {
@@ -285,12 +260,4 @@ func closestThreshold(trials []capacity.Trial, candidates ...metrics.Metric) (cl
 		}
 	}
 	return closest
-}
-
-// scarcestShare returns the share of the volume that the trials came closest to using up.
-func scarcestShare(trials []capacity.Trial) metrics.Metric {
-	if t := closestThreshold(trials, metrics.IOPSShare, metrics.ThroughputShare); t != nil {
-		return t.Metric
-	}
-	return metrics.IOPSShare
 }

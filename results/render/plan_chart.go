@@ -16,18 +16,16 @@ import (
 	"storebench/results/measure"
 )
 
-// figures returns the lead chart, which shows what limits the load, the other charts of the trials, and the
-// charts of the check. A plan without trials leads with the most severe problem of its check.
-func (r Plan) figures(set *chartSet) (lead, trials, check page.Figure) {
+// figures returns the lead chart, which shows what limits the load, and the other charts of the trials and of the
+// check. A plan without trials leads with the most severe problem of its check.
+func (r Plan) figures(set *chartSet) (lead, others page.Figure) {
 	searched := len(r.Capacity.Trials) > 1 || r.limitedByMachine()
 	if !set.enabled() || !searched {
-		lead, check = r.Check.figures(set)
-		return lead, page.Figure{}, check
+		return r.Check.figures(set)
 	}
-	lead, trials = set.addWithLead(r.trialCharts())
 	// Evaluate the check alone, because the verdict of the plan also has the incidents of its trials.
-	charts, _ := NewCheck(r.Run).charts()
-	return lead, trials, set.add(charts...)
+	checkCharts, _ := NewCheck(r.Run).charts()
+	return set.addWithLead(append(r.trialCharts(), checkCharts...))
 }
 
 // trialCharts returns the charts that have the load on their x axis, with the one that explains the limit
@@ -201,20 +199,23 @@ func meanCPUShare(t capacity.Trial) float64 {
 }
 
 // loadChart plots a value of each trial against its load. value returns NaN if the trial did not measure it.
-// Each point is labeled with its verdict, and vertical lines mark the recommended load and the limit.
+// Each point is labeled with its verdict and the reason, which may be another value than that of the chart. Vertical
+// lines mark the workload, the recommended load and the limit.
 func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial) float64) *chart {
 	c := &chart{
 		X: byLoad, XLabel: "msg/s", Unit: unit, title: "Trials: " + name,
-		note: "Each point is a trial, labeled with its overall verdict.",
+		note: "Each point is a trial, labeled with its verdict and what limited it.",
 	}
 	s := series{Label: name, Color: seriesColor(0), Style: boldLine}
 	for _, t := range r.Capacity.Trials {
 		if y := value(t); c.canShow(y) {
 			s.add(t.Rate, y)
-			c.Dots = append(c.Dots, mark{X: t.Rate, Y: y, Label: trialVerdict(t), Color: statusColor(t.Status)})
+			label := withDetail(statusLabel(t.Status), notPassedCell(t))
+			c.Dots = append(c.Dots, mark{X: t.Rate, Y: y, Label: label, Color: statusColor(t.Status)})
 		}
 	}
 	c.addSeries(s)
+	c.Events = append(c.Events, mark{X: r.Run.Workload.Rate(), Label: "workload", Color: inkColor})
 	if recommended := r.Capacity.Recommended; recommended != nil {
 		c.Events = append(c.Events, mark{X: recommended.Rate, Label: "recommended", Color: passColor})
 	}

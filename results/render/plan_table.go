@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"storebench/internal/metrics"
@@ -14,9 +13,9 @@ import (
 )
 
 // trialColumns are the headers of trialCells.
-var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "not passed"}
+var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#election", "limited by"}
 
-// shortMetricNames has the short names of metrics in the "not passed" column. Other metrics keep their own
+// shortMetricNames has the short names of metrics in the "limited by" column. Other metrics keep their own
 // name.
 var shortMetricNames = map[metrics.Metric]string{
 	metrics.IOPSShare:         "IOPS",
@@ -29,7 +28,7 @@ var shortMetricNames = map[metrics.Metric]string{
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.
 func trialCells(t capacity.Trial) []string {
 	return []string{
-		trialVerdict(t),
+		statusLabel(t.Status),
 		formatOptional(shareOf(t, metrics.IOPSShare), units.Ratio),
 		formatOptional(shareOf(t, metrics.ThroughputShare), units.Ratio),
 		maxLatencyCell(t.Run, metrics.BlockWrite),
@@ -37,17 +36,6 @@ func trialCells(t capacity.Trial) []string {
 		notPassedCell(t),
 	}
 }
-
-// trialVerdict returns the verdict of a trial, or the resource of the test machine that made it inconclusive.
-func trialVerdict(t capacity.Trial) string {
-	if t.Status == results.Inconclusive && hitMachineLimit(t) {
-		return string(t.MachineLimit)
-	}
-	return statusLabel(t.Status)
-}
-
-// hitMachineLimit reports whether a resource of the test machine limited a trial.
-func hitMachineLimit(t capacity.Trial) bool { return t.MachineLimit != "" }
 
 // maxLatencyCell formats the max of the latency m. A lower bound begins with ">".
 func maxLatencyCell(run *results.Run, m metrics.Metric) string {
@@ -63,9 +51,13 @@ func maxLatencyCell(run *results.Run, m metrics.Metric) string {
 	return text
 }
 
-// notPassedCell lists the metrics and rules that a trial did not pass. A timeout is listed only if it is the
-// sole problem, because a missed threshold already shows what timed out.
+// notPassedCell lists the metrics and rules that a trial did not pass, or the resource of the test machine that made it
+// inconclusive. A timeout is listed only if it is the sole problem, because a missed threshold already shows what
+// timed out.
 func notPassedCell(t capacity.Trial) string {
+	if t.Status == results.Inconclusive && t.MachineLimit != "" {
+		return machineLimitNames[t.MachineLimit]
+	}
 	var names []string
 	for _, f := range t.Problems {
 		if f.IsIncident(results.Aborted) && len(t.Problems) > 1 {
@@ -93,15 +85,11 @@ func (r Plan) trialsPart() page.Part {
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
 	p.Footnote = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
-		"IOPS and throughput are the shares of the volume that it used, and the times are maxima. "+
-		"Warnings about the idle volume do not count here.",
+		"IOPS and throughput are the shares of the volume that it used, and the times are maxima.",
 		formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds))
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())
-	}
-	if slices.ContainsFunc(trials, hitMachineLimit) {
-		p.Footnote += " If this machine ran out of CPUs, memory or space, that stands in place of the verdict."
 	}
 	return p
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -36,32 +37,33 @@ func planRun(t testing.TB) *results.Plan {
 }
 
 func TestPlanHeadline(t *testing.T) {
-	const recommended = "Recommended load: 1,000 msg/s of 1 KiB with 4 streams and 43 consumers. "
+	const recommended = "PASS At 1,000 msg/s: this volume can sustain the workload. (Screening test only.) " +
+		"Capacity Recommended load: 1,000 msg/s of 1 KiB with 4 streams and 43 consumers. "
 	const limit = "Limit: 1,000 msg/s, the highest load that did not fail. "
 	for _, tt := range []struct {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "For 1,250 msg/s, get a volume with more IOPS (at least 739 IOPS and 26.1 MB/s).",
+		{recommended + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 739 IOPS and 26.1 MB/s",
 			func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
 			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
-			"For more, get faster or more CPUs.",
+			"For more This machine ended the search, not the volume.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
 			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
-			"For more, get more memory, or a higher memory limit.",
+			"For more This machine ended the search, not the volume.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"No load is recommended, because the search ended early: see the notes.",
 			func(p *results.Plan) { p.Trials, p.Unfinished = nil, true }},
 		{"No load is recommended, because the trials contradict each other: 1,250 msg/s did worse than 800 msg/s. " +
 			"Rerun while nothing else uses the machine or the volume.",
 			func(p *results.Plan) { p.Trials[1].Factor = 2 }},
-		{"No load is recommended, because the run was interrupted.",
+		{"The run was interrupted before it had a result.",
 			func(p *results.Plan) { p.Check.Incidents = []results.Incident{{Kind: results.Interrupted}} }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
-		{recommended + limit + "For 1,200 msg/s, get a volume with at least 891 IOPS and 203 MB/s.",
+		{recommended + limit + "For more 1,200 msg/s needs a volume with at least 891 IOPS and 203 MB/s.",
 			func(p *results.Plan) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
@@ -72,31 +74,46 @@ func TestPlanHeadline(t *testing.T) {
 	} {
 		plan := planRun(t)
 		tt.change(plan)
-		r := NewPlan(plan)
-		if got := r.describeCapacity(); got != tt.want {
-			t.Errorf("got %q, want %q", got, tt.want)
-		}
+		checkContains(t, planAnswer(t, plan), tt.want)
 	}
 }
 
-// The printed pages have every warning, not only the first.
+// planAnswer returns what -q prints of a plan, in one line.
+func planAnswer(t *testing.T, plan *results.Plan) string {
+	t.Helper()
+	return strings.Join(strings.Fields(outputWith(t, NewPlan(plan), "text", Options{Detail: Brief})), " ")
+}
+
+// If the workload fails, the answer says so first, and its order is for the workload rather than for the next trial.
+func TestPlanOfFailedWorkload(t *testing.T) {
+	plan := planRun(t)
+	passed := plan.Check
+	plan.Check = plan.Trials[0].Run
+	plan.Trials = []results.Trial{{Factor: 0.8, Run: passed}}
+	answer := planAnswer(t, plan)
+	if !strings.HasPrefix(answer, "FAIL At 1,250 msg/s: this volume cannot") || strings.Contains(answer, "For more") {
+		t.Errorf("answer = %q", answer)
+	}
+	checkContains(t, answer, "Recommended load: 1,000 msg/s", "Fix Use a volume with more IOPS (the model requires 739 IOPS")
+}
+
+// The answer has every warning, not only the first.
 func TestPlanListsEveryWarning(t *testing.T) {
 	plan := planRun(t)
 	setRounds(&plan.Check, "fsync", rounds(metrics.Fsync, 20*ms, 30*ms, 1000)...)
-	warnUnless(t, &plan.Check, "fsync.p50 < 5ms", "Elections are slow.")
+	addStartup(t, &plan.Check, 1200, 100)
 	warnUnless(t, &plan.Check, "fsync.p99 < 10ms", "Elections are slow.")
-	checkContains(t, output(t, NewPlan(plan), "text"),
-		"(threshold < 5 ms): warned", "(threshold < 10 ms): warned", "Recommended load: 1,000 msg/s", "nats-0")
+	checkContains(t, planAnswer(t, plan), "fsync, p99: 30.0 ms", "start-up after a clean stop: 1200 s")
 }
 
 func TestCheckShowsHeadroom(t *testing.T) {
 	checkContains(t, output(t, NewCheck(&planRun(t).Check), "text"),
-		"× headroom (an estimate for the volume alone): with the same streams,", "failures start near",
+		"Headroom: at most 1.13× (an estimate).", "failures",
 		"443 IOPS,", "delivers 500 IOPS")
 }
 
 // A run that warns of the idle volume does not claim that warnings only start at a higher rate.
 func TestHeadroomBesideWarning(t *testing.T) {
 	run := runtest.ReadFile(t, "../testdata/corpus/fsync-15ms.json.zst").Check
-	checkContains(t, NewCheck(run).describeHeadroom(), "further warnings start near")
+	checkContains(t, NewCheck(run).describeHeadroom(), "further warnings start by about")
 }

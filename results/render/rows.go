@@ -59,7 +59,7 @@ func (r Check) thresholdRow(f evaluate.Finding) resultRow {
 	if f.Metric() == metrics.IOStall && recurring != nil {
 		worse := slices.MinFunc([]evaluate.Finding{f, *recurring}, evaluate.BySeverity)
 		row.outcome = worse.Outcome
-		row.title = withDetail(row.title, units.Plural(recurring.Stalls.Count, "stall"))
+		row.title = withDetail(thresholdTitle(f), units.Plural(recurring.Stalls.Count, "stall"))
 		row.threshold += ", not recurring"
 	}
 	return row
@@ -195,9 +195,6 @@ func (r Check) thresholdCounts() string {
 		}
 	}
 	elapsed := formatWholeSeconds(r.Run.Since(r.Run.Ended))
-	if r.Run.HasIncident(results.Interrupted) {
-		elapsed += ", interrupted"
-	}
 	return fmt.Sprintf("Thresholds: %s (%s).", cmp.Or(strings.Join(counts, ", "), "none"), elapsed)
 }
 
@@ -212,12 +209,12 @@ func (r Check) rowFindings() []evaluate.Finding {
 	return slices.DeleteFunc(r.Verdict.Deciding(), r.wasSkipped)
 }
 
-// wasSkipped reports whether the step of a threshold was skipped, by the user or because the run had already
-// failed.
+// wasSkipped reports whether the step of a threshold was skipped: by a flag, by an interrupt, or because the run had
+// already failed.
 func (r Check) wasSkipped(f evaluate.Finding) bool {
 	failedFast := r.Run.StoppedEarly && r.Verdict.Status == results.Fail
-	skippedAfterFailure := failedFast && f.Outcome == evaluate.NotMeasured
-	return f.Outcome == evaluate.Skipped || skippedAfterFailure
+	endedEarly := failedFast || r.Run.HasIncident(results.Interrupted)
+	return f.Outcome == evaluate.Skipped || endedEarly && f.Outcome == evaluate.NotMeasured
 }
 
 // thresholdsPart returns the table of the thresholds that are not in the latency table.
@@ -231,7 +228,6 @@ func (r Check) thresholdsPart() page.Part {
 		footnotes = append(footnotes, "The volume delivers "+rates+". A share is the demand divided by that.")
 	}
 	footnotes = append(footnotes, r.randomReadFootnotes()...)
-	footnotes = append(footnotes, r.fullScanFootnote())
 	p.Footnote = strings.Join(unique(footnotes), " ")
 	return p
 }
@@ -254,21 +250,6 @@ func (r Check) randomReadFootnotes() (footnotes []string) {
 	return append(footnotes, warmup)
 }
 
-// fullScanFootnote states the duration of a full scan, or returns "" if none was measured.
-func (r Check) fullScanFootnote() string {
-	seconds := r.Run.Rounds.Readings(metrics.FullScan).Median()
-	measured := seconds > 0
-	if !measured {
-		return ""
-	}
-	stream := "the largest stream"
-	if !allSizesKnown(r.Run.Workload) {
-		stream += " of known size"
-	}
-	return fmt.Sprintf("A full scan of %s takes %s. A new filtered consumer or source can block its publishes "+
-		"for that long; if you add those, use smaller streams.", stream, formatLongTime(seconds))
-}
-
 // titleDetail returns the text in parentheses after the title of a threshold's row: what its value leaves
 // out, or what limits a start-up time. It returns "" for most findings.
 func (r Check) titleDetail(f evaluate.Finding) string {
@@ -278,6 +259,8 @@ func (r Check) titleDetail(f evaluate.Finding) string {
 	switch {
 	case f.Metric() == metrics.WritebackWait:
 		return "model"
+	case f.Metric() == metrics.IOStall: // unlike the max of an operation, it leaves out the time in a moving queue
+		return "no I/O completed"
 	case ranReducedLoad:
 		return "reduced load"
 	case !aboutStartup:
@@ -311,7 +294,7 @@ func (r Check) describeVolumeRates() string {
 			text = formatValue(c.Value, m.Unit()) + " read"
 		}
 		if c.AtLeast {
-			text = "at least " + text
+			text += " or more"
 		}
 		rates = append(rates, text)
 		hasCPUQuota := r.Run.Host.UsableCPUs() < float64(r.Run.Host.CPUs)

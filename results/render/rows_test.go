@@ -134,7 +134,7 @@ func TestRecurringStallsMarkTheStallRow(t *testing.T) {
 	r := NewCheck(run)
 	checkMarks(t, r)
 	checkContains(t, output(t, r, "text"), "! I/O stall, max (2 stalls)", "< 2 s, not recurring",
-		"at "+at(20*time.Second)+" and "+at(35*time.Second)+" (UTC)", "The publish ack row does not show this")
+		"at "+at(20*time.Second)+" and "+at(35*time.Second)+" (UTC)", "The test servers acked quickly, but ran for only")
 }
 
 func TestLongStallIsNotBlamedOnFsyncLatency(t *testing.T) {

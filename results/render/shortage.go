@@ -12,23 +12,18 @@ import (
 	"storebench/profiles/workload"
 	"storebench/results"
 	"storebench/results/capacity"
-	"storebench/results/cause"
 	"storebench/results/evaluate"
 )
 
-// shortageEvidence returns the evidence for a finding about a shortage: what it compares, and how busy the device was
-// under the workload. The statistics of the finding itself are those of a saturation test, so they are left out.
+// shortageEvidence returns what a finding about a shortage compares. The device's statistics are left out, because they
+// are those of a saturation test.
 func (d description) shortageEvidence(run *results.Run) []string {
-	evidence := []string{d.describeComparison(run)}
+	evidence := d.describeComparison(run)
 	if d.Metric() != metrics.IOPSShare && evaluate.IOPSLimitThroughput(&run.Recording) {
 		iops := evaluate.CapacityOf(&run.Recording, metrics.WriteIOPS).Value
-		evidence[0] += ", which its " + formatCount(iops) + " IOPS limit"
+		evidence += ", which its " + formatCount(iops) + " IOPS limit"
 	}
-	if stats := cause.Observe(run.Rounds.Readings(metrics.Backlog)); stats.Device != "" {
-		evidence = append(evidence, fmt.Sprintf("under the workload, %s was at %.0f%% utilization",
-			stats.Device, 100*stats.Busy))
-	}
-	return evidence
+	return []string{evidence}
 }
 
 // describeComparison returns the demand and the capacity behind a finding about a shortage.
@@ -101,7 +96,8 @@ func fasterVolume(run *results.Run) string {
 	measured := func(m metrics.Metric) bool { return evaluate.CapacityOf(&run.Recording, m).Value > 0 }
 	switch {
 	case scarce != nil:
-		return fmt.Sprintf("a volume with more %s (at least %s)", strings.Join(scarce, " and "), describeRates(required))
+		return fmt.Sprintf("a volume with more %s (the model requires %s, with a margin of %.0f%%)",
+			strings.Join(scarce, " and "), describeRates(required), 100*(capacity.Margin-1))
 	case measured(metrics.WriteIOPS) && measured(metrics.WriteThroughput):
 		return "a volume with lower latency (this one has the required " + describeRates(required) + ")"
 	}

@@ -51,27 +51,27 @@ func TestShortageHasItsFigures(t *testing.T) {
 		run        *results.Run
 		cause, fix string
 	}{
-		"throughput": {shortRun(t, 3000, 70e6), "the workload writes and reads 62 MB/s, and the volume delivers 70 MB/s;",
-			"more throughput (at least 564 IOPS and 132 MB/s)"},
+		"throughput": {shortRun(t, 3000, 70e6), "the workload writes and reads 62 MB/s, and the volume delivers 70 MB/s.",
+			"more throughput (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
 		"IOPS limit the throughput": {shortRun(t, 280, 70e6), "70 MB/s, which its 280 IOPS limit",
-			"more IOPS (at least 564 IOPS and 132 MB/s)"},
-		"IOPS": {shortRun(t, 150, 500e6), "the workload needs 268 IOPS, and the volume delivers 150;",
-			"more IOPS (at least 564 IOPS and 132 MB/s)"},
+			"more IOPS (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
+		"IOPS": {shortRun(t, 150, 500e6), "the workload needs 268 IOPS, and the volume delivers 150.",
+			"more IOPS (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
 		"long queue": {withLongQueue(shortRun(t, 3000, 125e6)), "a stream can wait for 921 MiB of I/O, and the volume writes 125 MB/s",
 			"writeback throttling (wbt_lat_usec) … IOPS and 604 MB/s"},
 		"long queue, and too slow without it": {withLongQueue(shortRun(t, 3000, 55e6)), "the volume writes 55 MB/s",
-			"(wbt_lat_usec) … and use a volume with more throughput (at least 564 IOPS and 132 MB/s)"},
+			"(wbt_lat_usec) … and use a volume with more throughput (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := NewCheck(tt.run).explain()
-			checkContains(t, e.Cause, tt.cause, "under the workload, vda was at 41% utilization")
+			checkContains(t, strings.ToLower(e.Cause), strings.ToLower(tt.cause))
 			checkContains(t, e.Fix, strings.Split(tt.fix, " … ")...)
 			var verbose strings.Builder
 			if err := NewCheck(tt.run).Write(&verbose, "text", Options{Detail: Full}); err != nil {
 				t.Fatal(err)
 			}
-			if strings.Contains(verbose.String(), "98% utilization") {
-				t.Errorf("the report quotes a saturation test:\n%s", &verbose)
+			if strings.Contains(verbose.String(), "% utilization") {
+				t.Errorf("the report quotes a utilization beside the share:\n%s", &verbose)
 			}
 		})
 	}
@@ -95,5 +95,5 @@ func TestSyncFixAlsoCoversTheShare(t *testing.T) {
 	run.Workload.Server.SyncInterval = workload.SyncInterval(10 * time.Second)
 	threshold := runtest.Threshold(t, "write_full_state_sync.max < 4s", profiles.LevelFail)
 	fix := description{Finding: evaluate.Finding{Threshold: &threshold}}.shorterSyncFix(run)
-	checkContains(t, fix, "at least 590 IOPS and 138 MB/s")
+	checkContains(t, fix, "requires 590 IOPS and 138 MB/s")
 }

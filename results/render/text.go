@@ -23,7 +23,8 @@ type painter = func(status, word string) string
 func (r Check) writeText(w io.Writer, o Options) error {
 	paint := page.Colorizer(w)
 	var lines []string
-	if o.Detail != Brief {
+	onlyHeadline := r.interruptedWithoutFault() && o.Detail != Full && !o.Histogram
+	if o.Detail != Brief && !onlyHeadline {
 		if parts := r.partsAboveSummary(o); len(parts) > 0 {
 			if err := (page.Page{Parts: parts}).Text(w); err != nil {
 				return err
@@ -84,13 +85,12 @@ func (r Check) verdictLines(paint painter) []string {
 	word := statusLabel(r.Verdict.Status)
 	lines := wrap(word+"  ", r.describeVerdict())
 	lines[0] = strings.Replace(lines[0], word, paint(r.Verdict.Status.String(), word), 1)
-	if r.showsOnlyLatencies() {
+	if r.showsOnlyLatencies() || r.interruptedWithoutFault() {
 		return lines
 	}
-	headroom := withPeriod(r.describeHeadroom())
 	sentences := []string{
 		withPrefix("Expect ", r.describePromise()),
-		headroom,
+		withPrefix("Headroom: ", r.describeHeadroom()),
 		r.thresholdCounts(),
 		withPrefix("Undecided: ", r.describeUndecided()),
 		r.describeGate(),

@@ -18,7 +18,6 @@ func (a *timeAxis) latencyChart(title string, lines ...measure.Readings) *chart 
 	c := a.newChart(title, units.Seconds)
 	c.Log = true
 	c.Tall = true
-	c.note = "Where a point has fewer than 100 operations, p99 is the max and covers it."
 	p50 := series{Label: "p50", Color: seriesColor(0)}
 	p99 := series{Label: "p99", Color: seriesColor(1)}
 	highest := series{Label: "max", Color: seriesColor(3), Style: thinLine}
@@ -102,7 +101,7 @@ func (a *timeAxis) stepsChart() *chart {
 	c := a.latencyChart("Latency over time", lines...)
 	c.addSeries(a.maxSeries("get, max", seriesColor(2), a.rec.Rounds.Readings(metrics.Get)))
 	examples := strings.Join(unique(names), ", ")
-	c.note = withDetail("Each step shows the latency of its own operation", examples) + ". " + c.note
+	c.note = withDetail("Each step shows the latency of its own operation", examples) + "."
 	return c
 }
 

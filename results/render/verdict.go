@@ -29,12 +29,16 @@ func (r Check) describeVerdict() string {
 		return "This volume can lose acknowledged writes, regardless of its speed."
 	case v.Has(evaluate.RulePlatform) && v.Status != results.Fail:
 		return "No verdict: storebench measures cold reads and IOPS only on Linux."
+	case r.interruptedWithoutFault():
+		return "The run was interrupted after " + formatWholeSeconds(r.Run.Since(r.Run.Ended)) + ", before it had a verdict."
 	case v.Status == results.Incomplete:
 		return "Nothing failed, but evidence is missing: the " + target + " is not qualified."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleRegression }):
 		return "This " + target + " has regressed from its earlier runs."
+	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleSpace }):
+		return "This volume has too little space for the workload."
 	case r.failsOnly(isCustomThreshold):
 		return fmt.Sprintf("This %s missed your threshold %s.", target, v.Problems()[0].Threshold)
 	case v.Status == results.Fail:
@@ -96,13 +100,12 @@ func (r Check) describeWarning() string {
 	case slices.ContainsFunc(pauses, func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleSlowdown }):
 		return thisTarget + " slowed down during the run: expect the lower speed, and perhaps pauses of seconds."
 	case pauses != nil:
-		return thisTarget + " has little margin for the workload: expect pauses of seconds."
+		return thisTarget + " has little margin for the workload: a burst of I/O may delay acks by seconds."
 	case r.Verdict.Has(evaluate.RuleStorageLimit):
 		return thisTarget + " keeps up with the workload, but the streams outgrow " + r.outgrownLimits() + "."
-	case slowOperations != nil && r.Run.Workload.Replicated():
-		return thisTarget + " keeps up with the workload, but expect slow failovers and restarts."
 	case slowOperations != nil:
-		return thisTarget + " keeps up with the workload, but expect slow restarts."
+		worst := slices.MinFunc(slowOperations, evaluate.BySeverity)
+		return thisTarget + " keeps up with the workload, but " + describeSlowOperation(worst) + "."
 	case coldStarts != nil:
 		return thisTarget + " keeps up with the workload, but " + describeColdStart(coldStarts[0]) + "."
 	case custom != nil:
@@ -120,6 +123,17 @@ func (r Check) pausesSteadyLoad(f evaluate.Finding) bool {
 		return true
 	}
 	return r.Run.StepOf(f.Metric()).UnderLoad() && f.Metric() != metrics.Election
+}
+
+// describeSlowOperation names what is slow, for a missed threshold that does not predict pauses under the workload.
+func describeSlowOperation(f evaluate.Finding) string {
+	switch {
+	case f.Metric() == metrics.Election:
+		return "an election took " + describeObserved(f) + ": expect slow failovers"
+	case isLatencyThreshold(f):
+		return fmt.Sprintf("%s is slow (%s: %s)", f.Metric().Title(), f.Threshold.Stat, describeObserved(f))
+	}
+	return "it missed the threshold on " + f.Metric().Title()
 }
 
 // describeColdStart returns how long clients would wait, for a finding that is about a cold start.
@@ -164,6 +178,11 @@ func (r Check) describePromise() string {
 // then shows the latencies, without notes or an explanation.
 func (r Check) showsOnlyLatencies() bool {
 	return len(r.Verdict.Findings) == 1 && r.Verdict.Has(evaluate.RulePlatform)
+}
+
+// interruptedWithoutFault reports whether the user ended the run before it had found anything.
+func (r Check) interruptedWithoutFault() bool {
+	return r.Run.HasIncident(results.Interrupted) && !slices.ContainsFunc(r.Verdict.Findings, isFault)
 }
 
 // ranWorkload reports whether a step of the run puts the workload on the volume or the cluster.

@@ -98,8 +98,9 @@ func TestHeadlineAndPromise(t *testing.T) {
 	}{
 		{"fsync.max < 1h", profiles.LevelFail, false, "can sustain", pass},
 		{"fsync.max < 1h", profiles.LevelFail, true, "can sustain", pass},
-		{"block_write.max < 1us", profiles.LevelWarn, false, "expect pauses of seconds", warn},
-		{"fsync.p50 < 1us", profiles.LevelWarn, false, "expect slow failovers", warn},
+		{"block_write.max < 1us", profiles.LevelWarn, false, "may delay acks by seconds", warn},
+		{"fsync.p50 < 1us", profiles.LevelWarn, false, "but fsync is slow (p50: 0.69 ms).", warn},
+		{"election.max < 1us", profiles.LevelWarn, false, "an election took 0.058 s: expect slow failovers", warn},
 		{"startup < 1us", profiles.LevelWarn, false, "a restarted server is unavailable for 0.", warn},
 		{"fsync.p99.99 < 1s", profiles.LevelWarn, false, "could not rule out", warn},
 		{"fsync.p50 < 1us", profiles.LevelFail, true, "missed your threshold fsync.p50 < 1", ""},
@@ -113,6 +114,49 @@ func TestHeadlineAndPromise(t *testing.T) {
 		checkContains(t, r.describeVerdict(), tt.headline)
 		if got := r.describePromise(); !strings.Contains(got, tt.promise) || (got == "") != (tt.promise == "") {
 			t.Errorf("%s: promise %q, want %q", tt.threshold, got, tt.promise)
+		}
+	}
+}
+
+func TestFailureForSpaceDoesNotBlameSpeed(t *testing.T) {
+	run := complete(passRun(t))
+	run.Workload.Streams[0].Stored = 1 << 50
+	checkContains(t, NewCheck(run).describeVerdict(), "too little space")
+}
+
+// After Ctrl-C the report is two lines, unless the run had already found a fault.
+func TestInterruptedReport(t *testing.T) {
+	run := passRun(t)
+	run.Incidents = []results.Incident{{Kind: results.Interrupted, Detail: "interrupted by the user"}}
+	plan := &results.Plan{Check: *run}
+	for _, r := range []Report{NewCheck(run), NewPlan(plan)} {
+		text := output(t, r, "text")
+		if strings.Count(text, "\n") > 2 || strings.Count(text, "interrupted") != 1 {
+			t.Errorf("want at most two lines that say once that it was interrupted:\n%s", text)
+		}
+		checkContains(t, outputWith(t, r, "text", Options{Detail: Full}), "✓ fsync")
+	}
+	failUnless(t, run, "fsync.p50 < 1us", "")
+	checkContains(t, output(t, NewCheck(run), "text"), "✗ fsync", "FAIL", "interrupted")
+}
+
+// The answer of every recorded check and plan is all that -q prints, ends the report, and fits on a screen of 24 lines
+// with a line on the saved result and the prompt.
+func TestAnswerIsOnTheLastScreen(t *testing.T) {
+	const maxLines = 22
+	for _, path := range recordedFiles(t) {
+		var r Report
+		switch file := sharedFile(t, path); {
+		case file.Check != nil:
+			r = NewCheck(file.Check)
+		case file.Plan != nil:
+			r = NewPlan(file.Plan)
+		default:
+			continue
+		}
+		answer := outputWith(t, r, "text", Options{Detail: Brief})
+		if !strings.HasSuffix(output(t, r, "text"), "\n"+answer) || strings.Count(answer, "\n") > maxLines {
+			t.Errorf("%s: this answer does not end the report, or is too long:\n%s", path, answer)
 		}
 	}
 }

@@ -62,7 +62,7 @@
 
   const xRange = (chart) => {
     if (chart.time) return [chart.time.from, chart.time.to];
-    const xs = [...chart.series, ...chart.targets, ...chart.events].flatMap((item) => item.x);
+    const xs = [...chart.series, ...chart.events].flatMap((item) => item.x);
     const low = Math.min(...xs);
     const high = Math.max(...xs);
     switch (chart.x) {
@@ -79,7 +79,7 @@
 
   // yRange spans the data and every mark, with space for a label at the top.
   const yRange = (chart, data) => {
-    const marks = [...chart.levels, ...chart.targets, ...chart.dots].map((mark) => mark.y);
+    const marks = [...chart.levels, ...chart.dots].map((mark) => mark.y);
     const ys = [...data.slice(1).flat(), ...marks].filter((y) => y > 0);
     if (ys.length === 0) return [chart.log ? 0.1 : 0, 1];
     const high = Math.max(...ys);
@@ -290,22 +290,6 @@
       const rows = [height - lineHeight - 3, 0, height - 3 * lineHeight, height / 2];
       labels.push({ ...event, positions: (w) => rows.flatMap((top) => [[x - w - 3, top], [x + 3, top]]) });
     }
-    for (const target of chart.targets) {
-      const curve = chart.series.find((s) => s.color === target.color);
-      if (!curve || curve.hidden) continue;
-      const faint = curve.style === "faint";
-      const [x, y] = [area.x(target.x), area.y(target.y)];
-      // Targets at the same point nest, so that each color stays visible.
-      const same = chart.targets.filter((other) => other.x === target.x && other.y === target.y);
-      const size = 6 + 4 * (same.length - 1 - same.indexOf(target));
-      ctx.fillStyle = color(target.color);
-      ctx.globalAlpha = faint ? faintAlpha : 1;
-      ctx.fill(new Path2D(`M${x} ${y} l${-size} ${-1.5 * size} h${2 * size} z`));
-      ctx.globalAlpha = 1;
-      marks.push(boxAround(x, y - 5, 5));
-      const hasLevel = chart.levels.some((level) => level.y === target.y);
-      if (!hasLevel && !faint) labels.push({ ...target, positions: aroundPoint(x, y - 5), optional: true });
-    }
     for (const dot of chart.dots) {
       const [x, y] = [area.x(dot.x), area.y(dot.y)];
       if (x < 0 || x > width + 1) continue;
@@ -501,7 +485,7 @@
 
   for (const element of elements) {
     const chart = charts[element.dataset.chart];
-    for (const marks of ["levels", "events", "targets", "dots"]) chart[marks] ??= [];
+    for (const marks of ["levels", "events", "dots"]) chart[marks] ??= [];
     chart.shades = chart.time?.shades ?? [];
     chart.data = plotData(chart);
     chart.yRange = yRange(chart, chart.data);

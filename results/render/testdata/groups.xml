@@ -45,12 +45,12 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="workload backlog, sustained (events)" classname="storebench.small.workload" time="1.000">
-			<system-out><![CDATA[observed 0 ms, threshold < 250 ms]]></system-out>
+			<system-out><![CDATA[observed 0 s, threshold < 0.25 s]]></system-out>
 		</testcase>
 		<testcase name="workload backlog, sustained (jobs)" classname="storebench.small.workload" time="1.000">
-			<failure message="observed 400 ms, threshold &lt; 250 ms, cause device" type="fail"><![CDATA[workload backlog, sustained (jobs)
+			<failure message="observed 0.40 s, threshold &lt; 0.25 s, cause device" type="fail"><![CDATA[workload backlog, sustained (jobs)
 Threshold: backlog < 250ms
-Result: 400 ms, measured for 1 s
+Result: 0.40 s, measured for 1 s
 Reason: above the threshold
 Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms; 4,000 write IOPS at 16 MB/s
 Impact: Queues grow until publishers time out.
@@ -58,7 +58,7 @@ Fix: use a volume with at least 822 IOPS and 209 MB/s, or lower the message rate
 ]]></failure>
 		</testcase>
 		<testcase name="workload backlog, sustained (sessions)" classname="storebench.small.workload" time="1.000">
-			<system-out><![CDATA[observed 0 ms, threshold < 250 ms]]></system-out>
+			<system-out><![CDATA[observed 0 s, threshold < 0.25 s]]></system-out>
 		</testcase>
 		<testcase name="block write, p99 (events) (warn level)" classname="storebench.small.workload" time="1.000">
 			<system-out><![CDATA[observed 2.00 ms, threshold < 100 ms]]></system-out>

@@ -1,24 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="storebench small" tests="5" errors="2" skipped="1">
-	<testsuite name="overall" tests="1" failures="0" errors="1" id="0" package="storebench" time="0.000" timestamp="2026-03-01T12:00:00Z">
-		<properties>
-			<property name="run" value="20260301T120000Z-cafe"></property>
-			<property name="verdict" value="INCONCLUSIVE"></property>
-			<property name="profile" value="small/3"></property>
-			<property name="volume" value="/data/jetstream"></property>
-			<property name="file-system" value="ext4"></property>
-			<property name="nats-server" value="2.15.2"></property>
-			<property name="labels" value="class=gp3 zone=b"></property>
-		</properties>
-		<testcase name="The run was interrupted" classname="storebench.small.overall" time="0.000">
-			<error message="in step fsync after 12 s: interrupted by the user" type="inconclusive"><![CDATA[The run was interrupted
-Reason: in step fsync after 12 s: interrupted by the user
-Impact: the results are partial
-Fix: rerun and let it finish
-]]></error>
-		</testcase>
-	</testsuite>
-	<testsuite name="failover" tests="1" failures="0" errors="1" id="1" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
+<testsuites name="storebench small" tests="4" errors="1" skipped="1">
+	<testsuite name="failover" tests="1" failures="0" errors="1" id="0" package="storebench" time="3.000" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>
@@ -39,7 +21,7 @@ Fix: rerun on an idle machine, or with more CPUs
 ]]></error>
 		</testcase>
 	</testsuite>
-	<testsuite name="fsync" tests="3" failures="0" errors="0" id="2" package="storebench" skipped="1" time="0.100" timestamp="2026-03-01T12:00:00Z">
+	<testsuite name="fsync" tests="3" failures="0" errors="0" id="1" package="storebench" skipped="1" time="0.100" timestamp="2026-03-01T12:00:00Z">
 		<properties>
 			<property name="run" value="20260301T120000Z-cafe"></property>
 			<property name="verdict" value="INCONCLUSIVE"></property>

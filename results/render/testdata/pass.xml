@@ -48,7 +48,7 @@
 			<property name="labels" value="class=gp3 zone=b"></property>
 		</properties>
 		<testcase name="workload backlog, sustained" classname="storebench.small.rest" time="24.000">
-			<system-out><![CDATA[observed 0 ms, threshold < 250 ms]]></system-out>
+			<system-out><![CDATA[observed 0 s, threshold < 0.25 s]]></system-out>
 		</testcase>
 		<testcase name="share of IOPS" classname="storebench.small.rest" time="24.000">
 			<system-out><![CDATA[observed 0.4%, threshold < 150%]]></system-out>
