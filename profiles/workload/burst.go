@@ -9,7 +9,7 @@ const (
 	// (vm.dirty_writeback_centisecs).
 	writebackInterval = 5 * time.Second
 	// maxBurst is the most bytes for which a stream waits on a device that limits its queue of writeback, and so
-	// serves reads and journal commits in between. The value is empirical; see docs/validation.md.
+	// serves reads and journal commits in between. The value is empirical; see docs/validation/calibration.md.
 	maxBurst = 200e6
 )
 

@@ -214,7 +214,7 @@ func setMissRatios(groups []RandomReads, cacheBytes float64) {
 	}
 }
 
-// The memory of a server that is not available as page cache; docs/validation.md has the measurements.
+// The memory of a server that is not available as page cache; docs/validation/demand.md has the measurements.
 const (
 	// indexBytesPerKey covers the subject indexes of a stream and of its blocks, and the garbage collector's
 	// reserve.

@@ -17,7 +17,7 @@ import (
 )
 
 // regressionFactor lies between the drift of an unchanged disk, up to 1.3-fold in 17 runs, and a halving.
-// docs/validation.md#the-regression-gate has the runs that tested the rule.
+// docs/validation/gate.md has the runs that tested the rule.
 const regressionFactor = 1.5
 
 // The ends of the ranges that matter. A better value counts as the end.
