@@ -67,13 +67,13 @@ func TestCheckWarnsOfFileStoreLimit(t *testing.T) {
 
 	run.Workload.Streams[0].Config.MaxAge = units.Duration(time.Hour)
 	checkContains(t, text(), "WARN This volume keeps up with the workload, but the streams outgrow max_file_store.",
-		"rejects publishes after about 16 min", "max_file_store to at least 4GB")
+		"rejects publishes after about 16 min", "max_file_store to at least 4GiB")
 
 	run.Workload.Accounts = []workload.Account{{Name: "APP", MaxFile: 8 << 30}}
 	checkContains(t, text(), "outgrow max_file_store and max_file of account APP.",
 		"! max_file_store 1.0 GiB", "! max_file of account APP 8.0 GiB", "2 warned")
 	run.Workload.Server.MaxFileStore = 0
-	checkContains(t, text(), "WARN", "hold up to 10.9 GiB, counting every replica", "APP to at least 11GB")
+	checkContains(t, text(), "WARN", "hold up to 10.9 GiB, counting every replica", "APP to at least 11GiB")
 	run.Workload.Accounts = nil
 	run.Workload.Streams[0].Stored = 1 << 30
 	checkContains(t, text(), "PASS")

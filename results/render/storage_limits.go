@@ -47,8 +47,8 @@ func StorageWarning(w workload.Workload) string {
 
 // describeStorageLimit describes a limit that the streams of w outgrow, which may be the default max_file_store.
 func describeStorageLimit(w workload.Workload, use workload.StorageUse) (reason, impact, fix string) {
-	// In nats.conf, GB is 2^30 bytes.
-	fix = fmt.Sprintf("raise %s to at least %.0fGB, or lower the streams' limits",
+	// The size has no space or comma, so that it can be copied into nats.conf.
+	fix = fmt.Sprintf("raise %s to at least %.0fGiB, or lower the streams' limits",
 		limitName(use), math.Ceil(float64(use.Required())/(1<<30)))
 	limitIsDefault := use.Account == nil && w.Server.MaxFileStore == 0
 	if limitIsDefault {
