@@ -109,6 +109,7 @@ func encode(t testing.TB, value any) []byte {
 type result struct {
 	Derived
 	Server
+	Member string
 }
 
 // find returns the workload in a file with the documents. A string is written as it is.
@@ -142,7 +143,7 @@ func findIn(t testing.TB, name string, data []byte) (result, error) {
 	if invalid := w.Validate(); w.Rate() > 0 && invalid != nil && name != fuzzedFile {
 		t.Errorf("the workload is invalid: %v", invalid)
 	}
-	return result{derived, found.Server}, nil
+	return result{derived, found.Server, found.Member}, nil
 }
 
 // describe returns a line for each group, and then the notes.
@@ -325,6 +326,29 @@ func TestEmptyClusterIsOneServer(t *testing.T) {
 	const want = "3 servers, taken as one: 3 streams in 2 groups, 2 consumers, rate unknown"
 	if got := describe(found); err != nil || !strings.Contains(got, want) || len(found.UnknownRates) != 3 {
 		t.Errorf("%v, want %q:\n%s", err, want, got)
+	}
+}
+
+func TestMember(t *testing.T) {
+	busy := fakeStream{fileStream("BUSY", 1), 100, 100, 100, nil}
+	idle := fakeStream{fileStream("IDLE", 1), 0, 0, 100, nil}
+	partial := dump("N1", 0, busy)
+	partial.Meta = &server.MetaClusterInfo{Size: 3}
+	for _, tt := range []struct {
+		name      string
+		documents []any
+		want      string
+	}{
+		{"the busiest server", []any{dump("N1", 0, idle), dump("N2", 0, busy)}, "server N2"},
+		{"one server of three", []any{partial}, "server N1"},
+		{"servers taken as one", []any{dump("N1", 0, idle), dump("N2", 0, idle)}, ""},
+		{"a single server", []any{dump("N1", 0, busy)}, ""},
+		{"a definition", []any{busy.config}, ""},
+	} {
+		found, err := find(t, tt.documents...)
+		if err != nil || found.Member != tt.want {
+			t.Errorf("%s: got %q and %v, want %q", tt.name, found.Member, err, tt.want)
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ type Found struct {
 	Streams []workload.StreamGroup
 	// Files are the paths that were read.
 	Files []string
+	// Member is the name of the server, if Streams are only those of one server of a cluster.
+	Member string
 
 	groups           []group  // in the order of Streams
 	servers          int      // from which it was chosen
@@ -88,6 +90,10 @@ func (c cluster) busiest(itemize bool) (found Found, err error) {
 	}
 	found = slices.MaxFunc(all, func(a, b Found) int { return cmp.Compare(score(a), score(b)) })
 	found.servers = len(c)
+	onlyOneSampled := sampledServers == 1 && found.peers > 1
+	if found.servers > 1 || onlyOneSampled {
+		found.Member = found.Name
+	}
 	if found.peers > sampledServers {
 		found.notes.add("this covers %d of the cluster's %d servers, and the others "+
 			"may have more streams: repeat --workload-from for each, or use nats://HOST", sampledServers, found.peers)
