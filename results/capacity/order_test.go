@@ -178,6 +178,21 @@ func TestOneRecommendationPerVendor(t *testing.T) {
 	}
 }
 
+func TestVolumesHaveTheRequiredRates(t *testing.T) {
+	random := rand.New(rand.NewPCG(108, 1))
+	for range 50 {
+		w := drawWorkload(random, 1)
+		order := mustOrder(t, w)
+		for _, v := range order.With(capacity.Recommended, capacity.Alternative) {
+			lacksIOPS := max(v.IOPS, v.BurstIOPS) < order.IOPS.Required
+			lacksThroughput := max(v.Throughput, v.BurstThroughput) < order.Throughput.Required
+			if lacksIOPS || lacksThroughput {
+				t.Fatalf("%+v: %+v has less than %v IOPS and %v B/s", w, v, order.IOPS.Required, order.Throughput.Required)
+			}
+		}
+	}
+}
+
 // increases are the ways to add load to a stream group. A factor is above 1.
 var increases = map[string]func(g *workload.StreamGroup, factor float64){
 	"rate": func(g *workload.StreamGroup, factor float64) { g.Rate *= factor },
