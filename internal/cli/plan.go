@@ -36,11 +36,11 @@ The workload flags describe what you plan to run; the default is 1,000 msg/s of
 1 KiB, 4 streams (R3) and 43 consumers. A run takes about four minutes, and at
 most 22 on a slow volume.
 
-With --requirements and no DIR, print the IOPS, throughput and space that the
-workload needs, a volume to order from each cloud vendor (-v lists the other
-types), and the restart times on it. Those raise the order only if you bound
-them, as with --threshold 'crash_recovery<1h'. Nothing is measured. It exits 4
-if the order leaves out the I/O of a setting, such as mirror.
+With --requirements and no DIR, print the IOPS, throughput and space to order
+for a server that holds all the streams, and a volume from each cloud vendor.
+This is a model: nothing is measured. -v adds the other volume types, the
+restart times and every need. It exits 4 if the order leaves out the I/O of a
+setting, such as mirror.
 
 Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
 DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
@@ -120,6 +120,7 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return asUsage(err)
 	}
+	report.Server = f.extras.member
 	report.Assume(req.Assumptions...)
 	rateIsDiscovered := f.discovers() && !f.given("rate")
 	if rateIsDiscovered {

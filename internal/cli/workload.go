@@ -212,6 +212,7 @@ type workloadExtras struct {
 	conf   config.Config // of --nats-config
 	inputs []string      // the files of --workload-from
 	notes  []string      // for the result file
+	member string        // as in discover.Found
 	// assumptions are as in discover.Derived.
 	assumptions []string
 	annotations []profiles.Annotation // for a draft
@@ -240,6 +241,7 @@ func (f *workloadFlags) apply(
 		return extras, err
 	}
 	extras.inputs = found.Files
+	extras.member = found.Member
 	extras.assumptions = derived.Assumptions
 	extras.annotations = derived.Annotations
 	if forCluster { // the limits and settings of the source are not those of the cluster

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/internal/volumetype"
@@ -22,13 +23,17 @@ import (
 // that provide them.
 type Requirements struct {
 	Workload workload.Workload `json:"workload"`
-	Demand   workload.Demand   `json:"demand"`
+	// Server is set if the workload was read from one server of a cluster, and is its name.
+	Server string          `json:"server,omitempty"`
+	Demand workload.Demand `json:"demand"`
 	capacity.Order
+	// Reasons explain each required amount in plain words.
+	Reasons []string `json:"reasons"`
 	// Warning is set if the streams outgrow max_file_store or an account's max_file.
 	Warning string `json:"warning,omitempty"`
 	// Incomplete is set if the order may be too small, and names the reason and the fix; see evaluate.Missing.
 	Incomplete string `json:"incomplete,omitempty"`
-	// Assumptions are those that decide the order, each with the way to change it.
+	// Assumptions are those that decide the order. The way to change one is in its text, or else in Notes.
 	Assumptions []string `json:"assumptions"`
 	Notes       []string `json:"notes"`
 }
@@ -46,11 +51,10 @@ func NewRequirements(w workload.Workload, thresholds []profiles.Threshold, notes
 		e := explainMissing(m, w)
 		r.Incomplete = "This order may be too small. " + e.Cause + " " + e.Fix
 	}
-	r.Assumptions = orderAssumptions(w, thresholds)
-	r.Notes = unique(slices.Concat(r.modelNotes(), modelAssumptions(w), notes, []string{
-		"the instance type also limits IOPS and throughput, and may not support every volume type",
-		"published limits do not cover latency, of which check may still warn: run storebench check on the volume",
-	}))
+	r.Reasons = r.explain(thresholds)
+	var hints []string
+	r.Assumptions, hints = orderAssumptions(w, thresholds)
+	r.Notes = unique(slices.Concat(hints, r.modelNotes(), modelAssumptions(w), notes))
 	return r, nil
 }
 
@@ -62,15 +66,17 @@ func (r *Requirements) Assume(assumptions ...string) {
 // AssumeObservedLoad adds the assumption of a workload whose rates come from --workload-from.
 func (r *Requirements) AssumeObservedLoad() {
 	w := r.Workload
-	text := fmt.Sprintf("the observed load of %s is also the peak; the notes say how it was derived. "+
-		"For another load, set %s", formatRate(w.Rate()), settingName(w, "rate"))
-	r.Assume(text)
+	r.Assume(fmt.Sprintf("the observed load of %s is also the peak", formatRate(w.Rate())))
+	r.Notes = append(r.Notes, "for another load than the observed one, set "+settingName(w, "rate"))
 }
 
 // modelNotes returns what the requirements leave out.
 func (r Requirements) modelNotes() (notes []string) {
 	for _, t := range r.Unmodeled {
 		notes = append(notes, fmt.Sprintf("the order does not cover your threshold %s, which only check can evaluate", t))
+	}
+	if t := missedThreshold(r.restartVolumes()[0].Restart, metrics.CrashRecovery); t != nil {
+		notes = append(notes, "check will warn that the start after a crash takes over "+formatEstimate(t.Value))
 	}
 	if r.ForSyncWarning > 0 {
 		notes = append(notes, "check may warn that the periodic sync can block the busiest stream for seconds, which is rare; "+
@@ -91,7 +97,14 @@ func (r Requirements) Write(w io.Writer, format string, o Options) error {
 	if format == "json" || format == "summary" {
 		return writeJSON(w, r)
 	}
-	return writePage(w, format, o, r.page)
+	return writePage(w, format, o, func(*chartSet) page.Page {
+		// The cloud volumes are next to the answer, with which text ends and the other formats begin.
+		p := r.page()
+		if format == "text" {
+			p.Parts = append(p.Parts[1:], p.Parts[0])
+		}
+		return p
+	})
 }
 
 // purposeNames are the names of the purposes in the tables.
@@ -155,26 +168,36 @@ func (u quantityUnit) number(x float64) string {
 // amount formats x, which is in base units, with the name of u, such as "125 MB/s".
 func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }
 
-func (r Requirements) page(*chartSet) page.Page {
+// modelCaveat is what every reader of an order must know about its basis.
+var modelCaveat = fmt.Sprintf("A model that adds %.0f%% to the rates. No cloud volume was tested: "+
+	"run `storebench check` on yours. The instance must allow these rates too.", 100*(capacity.Margin-1))
+
+// page returns the report. Its first part has the cloud volumes to order.
+func (r Requirements) page() page.Page {
 	p := page.Page{Command: "plan"}
 	p.Answer.Add("REQUIRED", r.headline())
 	p.Answer.Add("INCOMPLETE", r.Incomplete)
 	p.Answer.Add("Warning", r.Warning)
+	p.Answer.Add("Cloud", r.describeNoVolume())
+	p.Answer.Add("Why", r.Reasons[0])
+	p.Answer.Add("", r.Reasons[1:]...)
+	p.Answer.Add("Basis", modelCaveat)
 	p.Answer = append(p.Answer, assumptionLines(r.Assumptions)...)
-	p.Answer.Add("Recovery", r.describeRecovery())
+	p.Answer.Add("Recovery", r.describeSlowRecovery())
 	p.Answer.Add("Warm-up", r.describeSlowWarmup())
 	p.Scope = workloadLines(r.Workload)
 	server := r.Workload.Server
 	p.Scope.Add("Server", "sync_interval="+server.SyncInterval.String()+", cipher "+cmp.Or(server.Cipher, "none"))
 
-	deciding, lesser := r.needsParts()
-	p.Parts = []page.Part{r.recommendedPart(), r.restartPart(), deciding, page.BulletList("Notes", r.Notes...)}
-	alternatives := r.With(capacity.Alternative)
+	p.Parts = []page.Part{
+		r.volumesTable("Cloud volumes to order", r.With(capacity.Recommended)),
+		page.BulletList("Notes", r.Notes...),
+	}
 	p.Parts = append(p.Parts, folded(
-		r.volumesTable("Other volumes that suffice", alternatives),
-		r.restartTable("Restart on the other volumes", alternatives),
+		r.needsPart(),
+		r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 		r.unsuitablePart(),
-		lesser,
+		r.restartPart(),
 	)...)
 	return p
 }
@@ -187,7 +210,7 @@ const smallestVolume = 1 << 30
 // size of every stream is known, or the streams of known size need more than the smallest volume.
 func (r Requirements) coversStore() bool { return r.SizeKnown || r.Size.Required > smallestVolume }
 
-// headline returns the required amounts as a sentence.
+// headline returns the required amounts, and the server that they are for.
 func (r Requirements) headline() string {
 	amounts := []string{
 		quantityUnits[volumetype.IOPS].amount(r.IOPS.Required),
@@ -200,33 +223,49 @@ func (r Requirements) headline() string {
 		millis := quantityUnits[volumetype.FsyncLatency]
 		amounts = append(amounts, "a median fsync latency of at most "+millis.amount(latency))
 	}
-	text := "On each server: " + page.JoinNames(amounts) + "."
+	text := page.JoinNames(amounts) + ", on a server that holds " + r.describeStreams() + "."
 	switch {
 	case r.SizeKnown:
-		return text
 	case r.coversStore():
 		size := quantityUnits[volumetype.Size].amount(r.Size.Required)
-		return text + " The size is " + size + ", plus the streams of unknown size."
+		text += " The size is " + size + ", plus the streams of unknown size."
+	default:
+		text += " The size is unknown."
 	}
-	return text + " The size is unknown."
+	hasR1 := slices.ContainsFunc(r.Workload.Streams, func(g workload.StreamGroup) bool { return !g.Replicated() })
+	maySpread := hasR1 && r.Workload.StreamCount() > 1 && r.Server == ""
+	if maySpread {
+		text += " If the R1 streams are spread over several servers, plan each for only its own streams."
+	}
+	return text
 }
 
-// needsParts returns two tables. A quantity such as IOPS is needed for several purposes: deciding has the
-// need that sets its requirement, and lesser has the others.
-func (r Requirements) needsParts() (deciding, lesser page.Part) {
-	columns := []string{"needed for", "#demand", "#required", "basis"}
-	deciding = page.Part{Title: "What decides (model for ext4)", Columns: columns, KeepTogether: true}
-	deciding.Footnote = fmt.Sprintf("Demand is the steady load, or the store. Rates and latency have a margin of %.0f%%.",
-		100*(capacity.Margin-1))
-	lesser = page.Part{Title: "Lesser needs", Columns: columns, KeepTogether: true}
+// describeStreams returns the streams that a server is assumed to hold, such as "all 12 streams".
+func (r Requirements) describeStreams() string {
+	count := r.Workload.StreamCount()
+	switch {
+	case count == 1:
+		return "the stream"
+	case r.Server != "":
+		return "the " + units.Plural(count, "stream") + " of " + r.Server
+	case count == 2:
+		return "both streams"
+	}
+	return "all " + units.Plural(count, "stream")
+}
+
+// needsPart lists each purpose for which a quantity such as IOPS is needed.
+func (r Requirements) needsPart() page.Part {
+	p := page.Part{
+		Title:        "All needs",
+		Columns:      []string{"needed for", "#workload uses", "#required", "basis"},
+		Footnote:     "The strictest need for each quantity decides the order.",
+		KeepTogether: true,
+	}
 	add := func(q volumetype.Quantity, required capacity.Requirement) {
 		u := quantityUnits[q]
 		for _, n := range required.Needs {
-			part := &lesser
-			if n.Purpose == required.DecidedBy {
-				part = &deciding
-			}
-			part.Rows = append(part.Rows, []string{
+			p.Rows = append(p.Rows, []string{
 				u.name + ", " + purposeNames[n.Purpose], u.number(n.Demand), u.number(n.Required),
 				cmp.Or(n.Threshold, purposeBases[n.Purpose]),
 			})
@@ -238,19 +277,31 @@ func (r Requirements) needsParts() (deciding, lesser page.Part) {
 		add(volumetype.Size, r.Size)
 	}
 	add(volumetype.FsyncLatency, r.FsyncLatency)
-	return deciding, lesser
+	return p
 }
 
-// recommendedPart lists the volume to order from each vendor.
-func (r Requirements) recommendedPart() page.Part {
-	const title = "Cloud volumes to order"
-	recommended := r.With(capacity.Recommended)
-	if len(recommended) == 0 {
-		return page.BulletList(title, "None, based on published limits: spread the streams over more servers.")
+// describeNoVolume returns why no cloud volume meets the requirements, or "" if one does.
+func (r Requirements) describeNoVolume() string {
+	if len(r.With(capacity.Recommended)) > 0 {
+		return ""
 	}
-	p := r.volumesTable(title, recommended)
-	p.Footnote = strings.TrimSpace(p.Footnote + " One type per vendor that has one; -v lists the others.")
-	return p
+	lacking := func(quantities ...volumetype.Quantity) []capacity.Volume {
+		return slices.DeleteFunc(r.With(capacity.Insufficient), func(v capacity.Volume) bool {
+			return !slices.Contains(quantities, volumetype.Quantity(v.Shortfall.Quantity))
+		})
+	}
+	// A type that is too small has that shortfall, whatever its rates are.
+	reason := "of this size is fast enough"
+	candidates := lacking(volumetype.IOPS, volumetype.Throughput)
+	if len(candidates) == 0 {
+		reason = "is large enough"
+		candidates = lacking(volumetype.Size)
+	}
+	closest := slices.MaxFunc(candidates, func(a, b capacity.Volume) int {
+		return cmp.Compare(a.Shortfall.Offered/a.Shortfall.Required, b.Shortfall.Offered/b.Shortfall.Required)
+	})
+	return fmt.Sprintf("No listed cloud volume %s: %s has at most %s. Split the workload over more servers.",
+		reason, volumeName(closest), shortfallUnit(closest).amount(closest.Shortfall.Offered))
 }
 
 // volumesTable lists what to order of each volume, in the units of its vendor.
@@ -271,11 +322,21 @@ func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page
 	if len(legend) == 0 {
 		legend = []string{"These IOPS and this throughput come with the volume, so order no extra."}
 	}
+	if slices.ContainsFunc(volumes, r.looksTooSlow) {
+		legend = append(legend, "1 MiB/s is 1.05 MB/s.")
+	}
 	if r.FsyncLatency.Required > 0 {
 		legend = append(legend, "Vendors publish no fsync latency, so any of these may miss that requirement.")
 	}
 	p.Footnote = strings.Join(legend, " ")
 	return p
+}
+
+// looksTooSlow reports whether the throughput of v is a lower number than the required one only because of its unit.
+func (r Requirements) looksTooSlow(v capacity.Volume) bool {
+	required := r.Throughput.Required
+	inVendorUnit := v.Throughput / throughputUnit(v).size
+	return v.Throughput >= required && inVendorUnit < required/quantityUnits[volumetype.Throughput].size
 }
 
 // orderedRateCell formats the IOPS or the throughput of a volume. legend explains the cell's mark, and is
@@ -325,6 +386,15 @@ func (r Requirements) unsuitablePart() page.Part {
 	return p
 }
 
+// shortfallUnit returns the unit of the quantity that v lacks.
+func shortfallUnit(v capacity.Volume) quantityUnit {
+	quantity := volumetype.Quantity(v.Shortfall.Quantity)
+	if quantity == volumetype.Throughput {
+		return throughputUnit(v)
+	}
+	return quantityUnits[quantity]
+}
+
 // describeUnsuitable returns what a volume type lacks, or the excessive size that it would need.
 func describeUnsuitable(v capacity.Volume) string {
 	short := v.Shortfall
@@ -332,13 +402,9 @@ func describeUnsuitable(v capacity.Volume) string {
 	if onlyOversized {
 		return "oversized: suffices only from " + quantityUnits[volumetype.Size].amount(float64(v.MinSize))
 	}
-	quantity := volumetype.Quantity(short.Quantity)
-	u := quantityUnits[quantity]
-	if quantity == volumetype.Throughput {
-		u = throughputUnit(v)
-	}
+	u := shortfallUnit(v)
 	offered := "at most " + u.amount(short.Offered)
-	if quantity == volumetype.FsyncLatency {
+	if volumetype.Quantity(short.Quantity) == volumetype.FsyncLatency {
 		offered = "hard disk: " + u.amount(short.Offered) + " per fsync"
 	}
 	return offered + ", needs " + u.number(short.Required)

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -11,35 +12,46 @@ import (
 	"storebench/results/capacity"
 )
 
-// orderAssumptions returns the assumptions that decide the order for w, each with the way to change it.
-func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) []string {
-	texts := perGroup(w, func(i int) []string {
-		if !decidesSize(w, w.Streams[i]) {
-			return nil
+// assumption is something that decides an order. Its text is beside the order, where a reader need not know the
+// flags. Its hint is a note on how to change it. Either may be empty.
+type assumption struct{ text, hint string }
+
+// orderAssumptions returns the texts and the hints of the assumptions that decide the order for w.
+func orderAssumptions(w workload.Workload, thresholds []profiles.Threshold) (texts, hints []string) {
+	sizes := make([]assumption, len(w.Streams))
+	for i, g := range w.Streams {
+		if decidesSize(w, g) {
+			sizes[i] = sizeAssumption(w, g)
 		}
-		return []string{sizeAssumption(w, w.Streams[i])}
-	})
+	}
+	texts = perGroup(w, func(i int) []string { return []string{sizes[i].text} })
+	hints = perGroup(w, func(i int) []string { return []string{sizes[i].hint} })
 	texts = append(texts, contentAssumptions(w)...)
 	if len(w.Streams) > 1 { // each starts with a name, which must not get a capital
 		for i, text := range texts {
 			texts[i] = "for " + text
 		}
 	}
-	texts = append(texts, lagAssumption(w, thresholds), memoryAssumption(w, thresholds), queueAssumption(w, thresholds))
-	if unfiltered, assumption := withoutFilters(w); assumption != "" {
-		required := capacity.Require(unfiltered, thresholds)
-		texts = append(texts, assumption+", "+describeRequiredRates(required))
+	for _, a := range []assumption{
+		lagAssumption(w, thresholds), memoryAssumption(w, thresholds), queueAssumption(w, thresholds),
+	} {
+		texts = append(texts, a.text)
+		hints = append(hints, a.hint)
 	}
-	return unique(texts)
+	if unfiltered, text := withoutFilters(w); text != "" {
+		required := capacity.Require(unfiltered, thresholds)
+		texts = append(texts, text+", "+describeRequiredRates(required))
+	}
+	return unique(texts), unique(hints)
 }
 
 func describeRequiredRates(r capacity.Requirements) string {
-	return "each server requires " + describeRates(r)
+	return "the volume needs " + describeRates(r)
 }
 
-// lagAssumption states what the queues of w require if their consumers are always behind. It returns "" if
+// lagAssumption states what the queues of w require if their consumers are always behind. It is empty if
 // the margin of the order already covers that.
-func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
+func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) assumption {
 	const lag = units.Duration(time.Minute) // beyond the age at which messages are written back
 	lagging := w.Clone()
 	for _, g := range lagging.Streams {
@@ -52,22 +64,27 @@ func lagAssumption(w workload.Workload, thresholds []profiles.Threshold) string 
 	withLag := capacity.Require(lagging, thresholds)
 	asGiven := capacity.Require(w, thresholds)
 	if withLag.Throughput.Required <= capacity.Margin*asGiven.Throughput.Required {
-		return ""
+		return assumption{}
 	}
-	return fmt.Sprintf("a backlog is rare, and acks may take seconds during one; if consumers are usually behind "+
-		"(`lag: %s` in a profile), %s", lag, describeRequiredRates(withLag))
+	return assumption{
+		text: "a backlog is rare; if consumers are usually behind, " + describeRequiredRates(withLag),
+		hint: fmt.Sprintf("acks may take seconds during a backlog; to order for one, set `lag: %s` in a profile", lag),
+	}
 }
 
-// queueAssumption states what w requires of a device that does not limit its queue of writeback. It returns "" if the
+// queueAssumption states what w requires of a device that does not limit its queue of writeback. It is empty if the
 // margin of the order already covers that.
-func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
+func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) assumption {
 	withLongQueue := capacity.RequireWithLongQueue(w, thresholds)
 	asGiven := capacity.Require(w, thresholds)
 	if withLongQueue.Throughput.Required <= capacity.Margin*asGiven.Throughput.Required {
-		return ""
+		return assumption{}
 	}
-	return "the device throttles writeback (wbt_lat_usec) or queues at most 32 MiB, which check verifies; otherwise " +
-		describeRequiredRates(withLongQueue)
+	return assumption{
+		text: "the device limits its queue of writes, which check verifies; otherwise " +
+			describeRequiredRates(withLongQueue),
+		hint: "a device limits its queue of writes if it throttles writeback (wbt_lat_usec) or queues at most 32 MiB",
+	}
 }
 
 // decidesSize reports whether group g matters for the size of the volume: it has no limits, or it takes at
@@ -94,43 +111,42 @@ func settingName(w workload.Workload, field string) string {
 	return "--" + field
 }
 
-// sizeAssumption returns the assumption behind the size of g, a group of w. It returns "" if the size follows
+// sizeAssumption returns the assumption behind the size of g, a group of w. It is empty if the size follows
 // from what the user has stated.
-func sizeAssumption(w workload.Workload, g workload.StreamGroup) string {
-	storedSetting := settingName(w, "stored")
+func sizeAssumption(w workload.Workload, g workload.StreamGroup) assumption {
 	size, _ := g.PeakSize() // 0 for streams without limits
 	basis := g.SizeBasis()
 	isQueue := g.Config.RemovesOnAck()
 	keepsNoHistory := g.Config.MaxMsgsPerSubject == 1
+	a := assumption{hint: "if the streams will hold less than their limits allow, set " + settingName(w, "stored")}
 	switch {
 	case hasNoLimits(g):
 		return growthAssumption(w, g)
 	case basis == workload.ByMaxBytes, g.Reserved() > g.StoreSize():
-		return fmt.Sprintf("a max_bytes of %s for %s, which a server reserves however little is stored; change it with %s",
-			g.Config.MaxBytes.Human(), describeEachStream(g), settingName(w, "stream-config"))
-	case basis == workload.ByStored, basis == workload.ByDeletes:
-		return ""
-	case basis == workload.ByKeys && keepsNoHistory:
-		return ""
+		a.text = fmt.Sprintf("a max_bytes of %s for %s", g.Config.MaxBytes.Human(), describeEachStream(g))
+		a.hint = "a server reserves max_bytes however little is stored; change it with " + settingName(w, "stream-config")
+	case basis == workload.ByStored, basis == workload.ByDeletes, basis == workload.ByKeys && keepsNoHistory:
+		return assumption{}
 	case basis == workload.ByKeys:
-		return fmt.Sprintf("a full history for every key, which is %s; for less, set %s", size.Human(), storedSetting)
+		a.text = "a full history for every key, which is " + size.Human()
 	case basis == workload.ByMaxMsgs && isQueue:
-		return fmt.Sprintf("consumers stop until %s reaches max_msgs, which queues %s; for a smaller backlog, set %s",
-			describeEachStream(g), size.Human(), storedSetting)
+		a.text = fmt.Sprintf("consumers stop until %s reaches max_msgs, which queues %s",
+			describeEachStream(g), size.Human())
 	case basis == workload.ByMaxMsgs:
-		return fmt.Sprintf("%s reaches max_msgs, which is %s in all; for less, set %s",
-			describeEachStream(g), size.Human(), storedSetting)
+		a.text = fmt.Sprintf("%s reaches max_msgs, which is %s in all", describeEachStream(g), size.Human())
 	case isQueue:
-		return fmt.Sprintf("consumers stop for the whole max_age of %s at %s, which queues %s; "+
-			"for a smaller backlog, set %s",
-			formatAge(g.Config.MaxAge), formatRate(g.Rate), size.Human(), storedSetting)
+		a.text = fmt.Sprintf("consumers stop for the whole max_age of %s at %s, which queues %s",
+			formatAge(g.Config.MaxAge), formatRate(g.Rate), size.Human())
+	default:
+		a.text = fmt.Sprintf("%s without a pause for the whole max_age of %s",
+			formatRate(g.Rate), formatAge(g.Config.MaxAge))
+		a.hint = "if the rate is a peak, the streams hold less: set their size with " + settingName(w, "stored")
 	}
-	return fmt.Sprintf("%s without a pause for the whole max_age of %s, which stores %s; if that rate is a peak, "+
-		"set the size with %s", formatRate(g.Rate), formatAge(g.Config.MaxAge), size.Human(), storedSetting)
+	return a
 }
 
 // growthAssumption returns the assumption behind the size of streams without limits, with how fast they grow.
-func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
+func growthAssumption(w workload.Workload, g workload.StreamGroup) assumption {
 	storedSetting := settingName(w, "stored")
 	growth := fmt.Sprintf("the store grows by %s per day", units.Size(g.KeptBytes(24*time.Hour)).Human())
 	if g.Config.RemovesOnAck() {
@@ -141,15 +157,19 @@ func growthAssumption(w workload.Workload, g workload.StreamGroup) string {
 	idle := g.Rate == 0
 	switch {
 	case storedIsGiven && idle:
-		return ""
+		return assumption{}
 	case storedIsGiven:
-		return fmt.Sprintf("the streams stay within %s; without max_age, max_bytes or max_msgs, %s; set the size with %s",
-			g.Stored.Human(), growth, storedSetting)
+		return assumption{
+			text: fmt.Sprintf("the streams stay within %s; without max_age, max_bytes or max_msgs, %s",
+				g.Stored.Human(), growth),
+			hint: "change the size of the streams with " + storedSetting,
+		}
 	case idle:
-		return "idle streams of unknown size; set " + storedSetting
+		return assumption{text: "idle streams of unknown size; set " + storedSetting}
 	}
-	return fmt.Sprintf("no max_age, max_bytes or max_msgs, so %s; set a limit with %s, or the size with %s",
-		growth, settingName(w, "stream-config"), storedSetting)
+	// Nobody can order without a size, so the way to get one stays beside the order.
+	return assumption{text: fmt.Sprintf("no max_age, max_bytes or max_msgs, so %s; set a limit with %s, or the size with %s",
+		growth, settingName(w, "stream-config"), storedSetting)}
 }
 
 // formatAge formats a max_age, in days if it is a whole number of them.
@@ -168,32 +188,40 @@ func describeEachStream(g workload.StreamGroup) string {
 	return "each of " + units.Plural(g.Count, "stream")
 }
 
-// memoryAssumption states the assumed memory of a server, and how the order depends on it. It returns "" if
+// memoryAssumption states the assumed memory of a server, and how the order depends on it. It is empty if
 // the memory does not affect the order.
-func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) string {
+func memoryAssumption(w workload.Workload, thresholds []profiles.Threshold) assumption {
 	if !w.HasRandomReads() {
-		return ""
+		return assumption{}
 	}
-	throughputWith := func(memory float64) string {
+	throughputWith := func(memory units.Size) string {
 		other := w
-		other.Server.Memory = units.Size(memory)
+		other.Server.Memory = memory
 		return formatValue(capacity.Require(other, thresholds).Throughput.Required, units.BytesPerSecond)
 	}
-	text := "memory of " + describeMemory(w)
-	memoryToCache := capacity.Require(w, thresholds).Memory
-	flag := fmt.Sprintf("`--memory-limit %s`", units.Size(memoryToCache))
-	switch {
-	case memoryToCache == 0: // the size of the streams is unknown
-		return text
-	case w.RandomReadThroughput() > 0: // some reads miss the cache
-		return fmt.Sprintf("%s. With %s, all blocks stay cached, and %s is enough",
-			text, flag, throughputWith(memoryToCache))
+	details := "memory of " + describeMemory(w)
+	memoryToCache := units.Size(capacity.Require(w, thresholds).Memory)
+	sizeUnknown := memoryToCache == 0
+	if sizeUnknown {
+		return assumption{text: details}
 	}
-	// All blocks are cached, so state what the order would be without a cache.
+	missesCache := w.RandomReadThroughput() > 0
+	if missesCache {
+		memory := w.Server.Memory.Human() + " of memory"
+		if w.Server.MemoryAssumed {
+			memory += ", as in this machine"
+		}
+		text := fmt.Sprintf("%s, so some gets and KV puts miss the cache; with %s, the volume needs only %s",
+			memory, memoryToCache.Human(), throughputWith(memoryToCache))
+		return assumption{text, details}
+	}
 	const noCache = 1 // byte of memory, since 0 means unknown
 	if throughputWith(noCache) == throughputWith(memoryToCache) {
-		return ""
+		return assumption{}
 	}
-	return fmt.Sprintf("%s. That takes %s, with a margin; with no cache, it requires %s",
-		text, flag, throughputWith(noCache))
+	// memoryToCache has a margin, so the server's memory may suffice although it is less.
+	enough := min(memoryToCache, cmp.Or(w.Server.Memory, memoryToCache))
+	text := fmt.Sprintf("at least %s of memory, which caches all blocks; with no cache, the volume needs %s",
+		enough.Human(), throughputWith(noCache))
+	return assumption{text, details}
 }

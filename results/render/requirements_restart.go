@@ -15,13 +15,12 @@ import (
 // restartVolumes returns the recommended volumes, followed by one with exactly the required IOPS and
 // throughput.
 func (r Requirements) restartVolumes() []capacity.Volume {
-	minimal := capacity.Volume{Title: "the required minimum", Restart: r.Restart}
+	minimal := capacity.Volume{Title: "a volume with just the required rates", Restart: r.Restart}
 	return append(r.With(capacity.Recommended), minimal)
 }
 
-// restartPart lists the restart times that follow from the order.
-func (r Requirements) restartPart() page.Part {
-	p := r.restartTable("Restart on these volumes", r.restartVolumes())
+// restartFootnote explains the columns of restartPart.
+func (r Requirements) restartFootnote() string {
 	sentences := []string{"The times assume two CPUs."}
 	if r.coversStore() {
 		sentences = append(sentences,
@@ -35,20 +34,19 @@ func (r Requirements) restartPart() page.Part {
 	if r.hasWarmup() {
 		sentences = append(sentences, "Warm-up is the max wait of a get or put after a reboot.")
 	}
-	p.Footnote = strings.Join(sentences, " ")
-	return p
+	return strings.Join(sentences, " ")
 }
 
 func (r Requirements) hasWarmup() bool { return r.Restart.Warmup.Bytes >= 1 }
 
-// restartTable lists the start-up time on each volume, after a clean shutdown and after a crash.
-func (r Requirements) restartTable(title string, volumes []capacity.Volume) page.Part {
-	p := page.Part{Title: title, KeepTogether: true}
+// restartPart lists the start-up time on each volume that suffices, after a clean shutdown and after a crash.
+func (r Requirements) restartPart() page.Part {
+	p := page.Part{Title: "Restart times", Footnote: r.restartFootnote(), KeepTogether: true}
 	p.Columns = []string{"volume type", "#clean", "#crash", "#failureThreshold"}
 	if r.hasWarmup() {
 		p.Columns = append(p.Columns, "#warm-up")
 	}
-	for _, v := range volumes {
+	for _, v := range slices.Concat(r.With(capacity.Recommended), r.With(capacity.Alternative)) {
 		row := []string{volumeName(v), formatEstimate(v.Restart.Startup)}
 		if r.coversStore() {
 			row = append(row, formatEstimate(v.Restart.CrashRecovery), fmt.Sprint(v.Restart.FailureThreshold))
@@ -63,29 +61,24 @@ func (r Requirements) restartTable(title string, volumes []capacity.Volume) page
 	return p
 }
 
-// describeRecovery states the crash recovery on the first volume, and what to do about a long one. It returns
-// "" if the size of the store is unknown.
-func (r Requirements) describeRecovery() string {
-	if !r.coversStore() {
+// maxProbedRecovery is the longest crash recovery, in seconds, for which a more patient startup probe is the advice.
+const maxProbedRecovery = 6 * secondsPerHour
+
+// describeSlowRecovery states the crash recovery on the first volume, and what to do about it. It returns "" if the
+// default startup probe allows for it, or if the size of the store is unknown.
+func (r Requirements) describeSlowRecovery() string {
+	v := r.restartVolumes()[0]
+	if !r.coversStore() || v.Restart.FailureThreshold == capacity.DefaultFailureThreshold {
 		return ""
 	}
-	v := r.restartVolumes()[0]
-	text := fmt.Sprintf("After a crash, a server takes up to %s to start on %s",
-		formatEstimate(v.Restart.CrashRecovery), volumeName(v))
-	if v.Restart.FailureThreshold == capacity.DefaultFailureThreshold {
-		text += ", which the default startup probe allows."
-	} else {
-		text += fmt.Sprintf(": set the startup probe's failureThreshold to %d.", v.Restart.FailureThreshold)
+	advice := fmt.Sprint("set the startup probe's failureThreshold to ", v.Restart.FailureThreshold)
+	if v.Restart.CrashRecovery > maxProbedRecovery {
+		advice = "store less on each server"
 	}
+	text := fmt.Sprintf("After a crash, a server takes up to %s to start on %s: %s.",
+		formatEstimate(v.Restart.CrashRecovery), volumeName(v), advice)
 	if !r.SizeKnown {
 		text += " The streams of unknown size add to this."
-	}
-	if missedThreshold(v.Restart, metrics.CrashRecovery) != nil {
-		// Suggest the time that the startup probe allows. It exceeds the recovery time by more than the
-		// margin of the order, so as a threshold it does not require a faster volume.
-		minutes := v.Restart.FailureThreshold * capacity.ProbePeriodSeconds / secondsPerMinute
-		text += fmt.Sprintf(" check warns of it unless you pass `--threshold 'crash_recovery<%dm'`. "+
-			"A much shorter time there orders a faster volume.", minutes)
 	}
 	return text
 }
@@ -97,13 +90,10 @@ func (r Requirements) describeSlowWarmup() string {
 		if t == nil {
 			continue
 		}
-		warmup := v.Restart.Warmup
-		return fmt.Sprintf("After a reboot or a moved pod, gets and puts wait for up to %s on %s while %s is cached, "+
-			"so clients time out and check will warn. Read the store's files before the server starts, "+
-			"or order %s with `--threshold '%s'`.",
-			formatEstimate(warmup.MaxWait), volumeName(v), formatBytes(int64(warmup.Bytes)),
-			formatValue(capacity.WarmupThroughput(r.Workload, t.Value), units.BytesPerSecond),
-			strings.ReplaceAll(t.String(), " ", ""))
+		return fmt.Sprintf("After a reboot, gets and puts wait up to %s on %s, and time out. "+
+			"Read the store's files before the start, or order %s.",
+			formatEstimate(v.Restart.Warmup.MaxWait), volumeName(v),
+			formatValue(capacity.WarmupThroughput(r.Workload, t.Value), units.BytesPerSecond))
 	}
 	return ""
 }

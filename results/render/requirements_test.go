@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"storebench/internal/units"
+	"storebench/internal/volumetype"
 	"storebench/profiles"
 	"storebench/profiles/workload"
+	"storebench/results/capacity"
 )
 
 func TestRequirementsReport(t *testing.T) {
@@ -26,13 +28,19 @@ func TestRequirementsReport(t *testing.T) {
 	}
 	write := func(format string) string { return output(t, report, format) }
 	for _, format := range []string{"text", "markdown", "html"} {
-		checkContains(t, write(format), "136 GiB", "fsync latency of at most", "After a crash", "MiB/s", "instance type")
+		checkContains(t, write(format), "136 GiB", "fsync latency of at most", "After a crash", "MiB/s",
+			"No cloud volume was tested", "The instance must")
 	}
 	checkContains(t, write("markdown"), "MB/s, one fsync", "hard disk: 12 ms")
 	if text := write("text"); strings.Contains(text, "MB/s, one fsync") || strings.Contains(text, "hard disk") {
 		t.Errorf("the text has rows that decide nothing:\n%s", text)
 	}
 	checkWidth(t, write("text"))
+	for _, format := range []string{"markdown", "html"} {
+		if text := write(format); strings.Index(text, "Cloud volumes to order") > strings.Index(text, "Notes") {
+			t.Errorf("in %s, the cloud volumes are not next to the answer", format)
+		}
+	}
 	var decoded Requirements
 	if err := json.Unmarshal([]byte(write("json")), &decoded); err != nil {
 		t.Fatal(err)
@@ -44,6 +52,23 @@ func TestRequirementsReport(t *testing.T) {
 	}
 	if decoded.Size.Required != 136<<30 {
 		t.Errorf("the JSON has the size %+v, want 136 GiB", decoded.Size)
+	}
+}
+
+func TestEveryPurposeHasItsOwnReason(t *testing.T) {
+	p, err := profiles.Load(profiles.Default)
+	if err != nil {
+		t.Fatal(err)
+	}
+	report := Requirements{Workload: p.Workload, Demand: p.Workload.Demand()}
+	seen := map[string]capacity.Purpose{}
+	for purpose := range purposeNames {
+		need := decidingNeed{Need: capacity.Need{Purpose: purpose, Demand: 1e6}, quantity: volumetype.Throughput}
+		reason := report.describeNeed(need)
+		if other, ok := seen[reason]; ok {
+			t.Errorf("%s and %s have the same reason: %s", purpose, other, reason)
+		}
+		seen[reason] = purpose
 	}
 }
 
