@@ -1,4 +1,5 @@
 # Runs each validation experiment on its own machine. The tables are in the job summaries.
+# A job fails after an error, or a miss that internal/tools/validate/known.go does not list.
 name: validate
 on:
   schedule:

@@ -23,6 +23,11 @@ const (
 	maxDraws = 4
 	// etcdFsyncP99 is the bound of etcd's rule for fdatasync, in seconds.
 	etcdFsyncP99 = 0.01
+	// blindSeed draws the cells of the published test. With one seed, the weekly runs repeat the same cells, so that
+	// a known miss has a name and any other is news.
+	blindSeed = 20270102
+	// keepsPromise is the expected result of the cases that gradePromise grades.
+	keepsPromise = "real servers keep the verdict's promise"
 )
 
 // blindTest compares verdicts with real clusters on cells that were drawn after the thresholds were fixed.
@@ -38,7 +43,7 @@ type cellResult struct {
 	verdict results.Status
 	check   string  // the verdict with its reasons
 	fioP99  float64 // of fdatasync, in seconds
-	runs    []clusterResult
+	runs    clusterRuns
 	control *clusterResult // nil if every run kept the promise of PASS
 }
 
@@ -54,7 +59,7 @@ func newCellsCmd(r *runner) *cobra.Command {
 		}
 		return err
 	}
-	cmd.Flags().Uint64Var(&b.seed, "seed", 1, "draw the cells with seed `N`")
+	cmd.Flags().Uint64Var(&b.seed, "seed", blindSeed, "draw the cells with seed `N`; a blind test needs a new one")
 	cmd.Flags().StringVar(&b.saveDir, "save", "", "keep each result in `DIR`, and reuse those that are there")
 	return cmd
 }
@@ -68,7 +73,7 @@ func (b *blindTest) cases(context.Context) (cases []testCase, _ error) {
 	for i, s := range slots {
 		name := fmt.Sprintf("%d: %s", i+1, drawCell(p, b.seed, i, 0))
 		run := func(ctx context.Context, t trial) (observation, error) { return b.runSlot(ctx, t, p, i) }
-		cases = append(cases, testCase{name, s.aim.name, run})
+		cases = append(cases, testCase{name, keepsPromise + "; aim: " + s.aim.name, run})
 	}
 	return cases, nil
 }
@@ -76,6 +81,7 @@ func (b *blindTest) cases(context.Context) (cases []testCase, _ error) {
 // runSlot measures cells of a slot until one is not void. The observation lists them all.
 func (b *blindTest) runSlot(ctx context.Context, t trial, p *profiles.Profile, index int) (observation, error) {
 	var observed string
+	worst := void
 	for attempt := range maxDraws {
 		c := cellTrial{drawCell(p, b.seed, index, attempt), t, b.runner, b.saveDir}
 		if attempt > 0 {
@@ -89,10 +95,11 @@ func (b *blindTest) runSlot(ctx context.Context, t trial, p *profiles.Profile, i
 		observed += result.String()
 		if !result.void() {
 			b.valid = append(b.valid, result)
-			return observation{observed, result.grade(result.verdict)}, nil
+			return observation{observed, result.grade()}, nil
 		}
+		worst = min(worst, result.grade())
 	}
-	return observation{}, fmt.Errorf("all cells were void: %s", observed)
+	return observation{observed + " Void too.", worst}, nil
 }
 
 // measure runs check and fio once, and a real cluster twice, or three times if the first two disagree. A miss gets
@@ -108,14 +115,14 @@ func (c cellTrial) measure(ctx context.Context) (result cellResult, _ error) {
 	if err != nil {
 		return result, err
 	}
-	for result.needsRun() {
+	for result.runs.needsRun() {
 		run, err := c.observe(ctx, fmt.Sprint("real-", len(result.runs)+1), c.volume.faults)
 		if err != nil {
 			return result, err
 		}
 		result.runs = append(result.runs, run)
 	}
-	if slices.Max(result.outcomes()) == keptPass {
+	if slices.Max(result.runs.outcomes()) == keptPass {
 		return result, nil
 	}
 	control, err := c.observe(ctx, "control", nil)
@@ -137,31 +144,43 @@ func (c cell) fioP99(ctx context.Context) (_ float64, err error) {
 	return latencies.Quantile(0.99), nil
 }
 
+// clusterRuns are the repeated runs of a real cluster with one workload and volume.
+type clusterRuns []clusterResult
+
 // outcomes returns those of the runs, the best first.
-func (r cellResult) outcomes() (all []outcome) {
-	for _, run := range r.runs {
+func (runs clusterRuns) outcomes() (all []outcome) {
+	for _, run := range runs {
 		all = append(all, run.outcome())
 	}
 	slices.Sort(all)
 	return all
 }
 
-// needsRun reports whether the cell lacks its second run, or a third because two disagree.
-func (r cellResult) needsRun() bool {
-	outcomes := r.outcomes()
+// needsRun reports whether the second run is missing, or a third because two disagree.
+func (runs clusterRuns) needsRun() bool {
+	outcomes := runs.outcomes()
 	return len(outcomes) < 2 || len(outcomes) == 2 && outcomes[0] != outcomes[1]
 }
 
 // outcome returns that of the median run, or lostPublishes if any run had that: no verdict may allow it even once.
-func (r cellResult) outcome() outcome {
-	outcomes := r.outcomes()
+func (runs clusterRuns) outcome() outcome {
+	outcomes := runs.outcomes()
 	if slices.Contains(outcomes, lostPublishes) {
 		return lostPublishes
 	}
 	return outcomes[len(outcomes)/2]
 }
 
-func (r cellResult) grade(verdict results.Status) grade { return gradeVerdict(verdict, r.outcome()) }
+// grade grades the verdict of check. A void cell can be listed as known, so it is wrong instead if check exited 0
+// and the cluster kept no promise.
+func (r cellResult) grade() grade {
+	real := r.runs.outcome()
+	wrongExitZero := exitsZero(r.verdict) && real > keptWarn
+	if r.void() && !wrongExitZero {
+		return void
+	}
+	return gradePromise(r.verdict, real)
+}
 
 // void reports whether the machine may have caused a miss: the control stalled too, or the CPUs were saturated in
 // each of the worst runs.
@@ -169,7 +188,7 @@ func (r cellResult) void() bool {
 	if r.control == nil {
 		return false
 	}
-	worst := slices.Max(r.outcomes())
+	worst := slices.Max(r.runs.outcomes())
 	missedWithSpareCPUs := slices.ContainsFunc(r.runs, func(run clusterResult) bool {
 		return run.outcome() == worst && run.CPUBusy < voidCPUBusy
 	})
@@ -215,8 +234,10 @@ func printScores(out io.Writer, cells []cellResult) {
 			var counts [lostPublishes + 1]int
 			refuted := 0
 			for _, c := range same {
-				counts[c.outcome()]++
-				if c.grade(verdict) == wrong {
+				real := c.runs.outcome()
+				counts[real]++
+				g := gradePromise(verdict, real)
+				if g == wrong || g == falseFail {
 					refuted++
 				}
 			}

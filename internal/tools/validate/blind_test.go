@@ -109,7 +109,7 @@ func TestRepeatsAndVoidCells(t *testing.T) {
 	busy := slowRun
 	busy.CPUBusy = 0.95
 	for name, tt := range map[string]struct {
-		runs           []clusterResult
+		runs           clusterRuns
 		control        *clusterResult
 		needsRun, void bool
 	}{
@@ -121,8 +121,8 @@ func TestRepeatsAndVoidCells(t *testing.T) {
 		"timeouts with spare CPUs": {[]clusterResult{busy, timedOutRun, busy}, &fastRun, false, false},
 	} {
 		r := cellResult{runs: tt.runs, control: tt.control}
-		if r.needsRun() != tt.needsRun || r.void() != tt.void {
-			t.Errorf("%s: needs a run %v, void %v", name, r.needsRun(), r.void())
+		if r.runs.needsRun() != tt.needsRun || r.void() != tt.void {
+			t.Errorf("%s: needs a run %v, void %v", name, r.runs.needsRun(), r.void())
 		}
 	}
 }

@@ -140,7 +140,7 @@ func newCalibrationCmd(r *runner) *cobra.Command {
 			run := func(ctx context.Context, t trial) (observation, error) {
 				return cellTrial{c, t, r, saveDir}.compare(ctx)
 			}
-			cases = append(cases, testCase{c.String(), "the cluster keeps the verdict's promise", run})
+			cases = append(cases, testCase{c.String(), keepsPromise, run})
 		}
 		return cases, nil
 	})
@@ -154,8 +154,9 @@ func (c cellTrial) compare(ctx context.Context) (observation, error) {
 	if err != nil {
 		return observation{}, err
 	}
+	observed := result.String()
 	if result.void() {
-		return observation{"Void. " + result.String(), inexact}, nil
+		observed = "Void. " + observed
 	}
-	return observation{result.String(), result.grade(result.verdict)}, nil
+	return observation{observed, result.grade()}, nil
 }

@@ -202,17 +202,3 @@ func describeCheck(v evaluate.Verdict) string {
 	}
 	return text
 }
-
-// gradeVerdict compares a verdict with the outcome of a real cluster. A verdict is wrong if the cluster refutes its
-// promise. One that leaves the user without an answer, or warns without need, is inexact.
-func gradeVerdict(status results.Status, real outcome) grade {
-	switch status {
-	case results.Pass:
-		return gradeOf(real == keptPass, false)
-	case results.Warn:
-		return gradeOf(real == keptWarn, real == keptPass)
-	case results.Fail:
-		return gradeOf(real != keptPass, false)
-	}
-	return inexact
-}

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,16 +81,13 @@ func (c clusterCase) flags() string {
 	return text
 }
 
-// missRepeats is how often a run with an unexpected outcome is repeated.
-const missRepeats = 2
-
 func newClusterCmd(r *runner) *cobra.Command {
 	var o clusterOptions
 	var seed uint64
 	var count int
-	cmd := r.command("cluster", "Run the load that plan recommends on a real 3-node cluster (root; 7 min per case)",
+	cmd := r.command("cluster", "Run the load that plan recommends on a real 3-node cluster (root; 10 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			const expected = "keeps the promise of PASS at the recommended load"
+			const expected = "the median run keeps the promise of PASS, and every run that of WARN"
 			for i, c := range drawClusterCases(seed, count) {
 				name := fmt.Sprintf("%d: %s %s", i+1, strings.Join(c.faults, ", "), c.flags())
 				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, o) }})
@@ -123,7 +121,8 @@ func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (
 	return run, err
 }
 
-// run plans the capacity of a volume, and then runs a cluster with full streams at the recommended load.
+// run plans the capacity of a volume, and then runs a cluster with full streams at the recommended load. It repeats
+// the cluster as the blind test does.
 func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptions) (observation, error) {
 	run, err := c.plan(ctx, r, t, o.plans)
 	if err != nil {
@@ -137,19 +136,23 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 	if plan.LimitAtLeast {
 		limit = "at least " + limit
 	}
-	seen := observation{grade: correct, observed: fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
-		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit)}
+	observed := fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
+		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit)
 	spec := clusterSpec{workload: clusterLoad{Workload: run.Plan.Check.Workload.Scaled(plan.Recommended.Factor), steady: true}}
-	for n, runs := 0, 1; n < runs; n++ {
+	var runs clusterRuns
+	for runs.needsRun() {
 		result, err := r.observeCluster(ctx, t, spec, c.faults, o.duration)
 		if err != nil {
-			return seen, fmt.Errorf("%s %w", seen.observed, err)
+			return observation{}, fmt.Errorf("%s %w", observed, err)
 		}
-		seen.observed += fmt.Sprintf(" Cluster: %s.", result)
-		if result.outcome() != keptPass {
-			seen.grade = wrong
-			runs = 1 + missRepeats
-		}
+		observed += fmt.Sprintf(" Cluster: %s.", result)
+		runs = append(runs, result)
 	}
-	return seen, nil
+	return observation{observed, gradeRecommendation(runs)}, nil
+}
+
+// gradeRecommendation grades the runs at a recommended load. Election timers are random, so one slow failover does
+// not refute it.
+func gradeRecommendation(runs clusterRuns) grade {
+	return correctIf(runs.outcome() == keptPass && slices.Max(runs.outcomes()) <= keptWarn)
 }

@@ -30,9 +30,10 @@ func newDemandCmd(r *runner) *cobra.Command {
 	var duration time.Duration
 	cmd := r.command("demand", "Compare the formula and the emulator with the I/O of a real server (root; 3 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
+			expected := fmt.Sprintf("within a factor of %v, or inexact up to %v", closeDemandFactor, workloadtest.MaxDemandFactor)
 			table, err := workloadtest.DemandCases()
 			for _, c := range table {
-				cases = append(cases, testCase{c.Name, "within 30%", func(ctx context.Context, t trial) (observation, error) {
+				cases = append(cases, testCase{c.Name, expected, func(ctx context.Context, t trial) (observation, error) {
 					return r.compareDemand(ctx, t, c, duration)
 				}})
 			}
@@ -45,7 +46,13 @@ func newDemandCmd(r *runner) *cobra.Command {
 // gradeDemand grades the formula and the emulator, given the I/O of a real server.
 func gradeDemand(formula, emulator, server workloadtest.IO) grade {
 	factor := max(formula.Factor(server), emulator.Factor(server))
-	return gradeOf(factor <= closeDemandFactor, factor <= workloadtest.MaxDemandFactor)
+	switch {
+	case factor <= closeDemandFactor:
+		return correct
+	case factor <= workloadtest.MaxDemandFactor:
+		return inexact
+	}
+	return wrong
 }
 
 // compareDemand runs a workload on the emulator, for as long as the default profile does, and then on real servers.

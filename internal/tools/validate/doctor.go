@@ -178,19 +178,36 @@ func (d doctorCase) run(ctx context.Context, r *runner, t trial, recordDir strin
 		// A server logs a slow operation only when it ends.
 		err = errors.Join(c.heal(), sleep(ctx, healthyTime), c.saveLogs(t, filepath.Join(recordDir, t.name)))
 	}
+	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, diagnosedCause(report), onServers(servers))
+	return observation{text, d.grade(report, servers)}, err
+}
+
+// diagnosedCause returns the cause that a report names, noCause, or "" for a problem without a cause.
+func diagnosedCause(report diagnosis.Report) string {
 	cause := cmp.Or(string(report.Kind), string(report.Cause))
 	// The test cluster's stores are temporary, so that warning is expected.
 	noRealCause := cause == "" || report.Kind == diagnosis.NotPersistent
 	if noRealCause && report.Severity <= diagnosis.Warning {
-		cause = noCause
+		return noCause
 	}
-	text := fmt.Sprintf("%v, %s %s%s", report.Severity, report.Storage, cause, onServers(servers))
-	expected := cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers))
-	// It is harmless to name only some of the faulty servers, or to report a problem without its cause.
-	healthyServer := func(i int) bool { return d.servers != nil && !slices.Contains(d.servers, i) }
-	partial := cause == d.cause && !slices.ContainsFunc(servers, healthyServer)
-	undecided := cause == "" && d.cause != noCause
-	return observation{text, gradeOf(expected, partial || undecided)}, err
+	return cause
+}
+
+// grade grades a report that names the given servers. One that lacks the cause or a faulty server is undecided, unless
+// doctor exited 0.
+func (d doctorCase) grade(report diagnosis.Report, servers []int) grade {
+	cause := diagnosedCause(report)
+	if cause == d.cause && (d.servers == nil || slices.Equal(servers, d.servers)) {
+		return correct
+	}
+	healthyServer := func(i int) bool { return !slices.Contains(d.servers, i) }
+	lacksServer := cause == d.cause && !slices.ContainsFunc(servers, healthyServer)
+	lacksCause := cause == "" && d.cause != noCause
+	exitedZero := report.Severity <= diagnosis.Warning
+	if !exitedZero && (lacksServer || lacksCause) {
+		return undecided
+	}
+	return wrong
 }
 
 // diagnose runs doctor on the monitoring ports and logs, and returns its report and the servers that it names.

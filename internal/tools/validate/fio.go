@@ -146,7 +146,7 @@ func (c fioComparison) String() string {
 // if the disk was too noisy to reveal a difference.
 func evaluateFio(p50, p99 []fioTurn) (observation, error) {
 	median, tail := compareWithFio(p50), compareWithFio(p99)
-	a := observation{observed: fmt.Sprintf("p50: %v; p99: %v", median, tail), grade: gradeOf(!median.differs() && !tail.differs(), false)}
+	a := observation{observed: fmt.Sprintf("p50: %v; p99: %v", median, tail), grade: correctIf(!median.differs() && !tail.differs())}
 	if a.grade == correct && median.noise > math.Log1p(maxFioNoise) {
 		return observation{}, fmt.Errorf("the disk is too noisy for a comparison: %s", a.observed)
 	}

@@ -80,7 +80,7 @@ func (f fuzzTarget) run(ctx context.Context, r *runner, t trial, duration time.D
 		return observation{}, fmt.Errorf("no input was generated\n%s", log)
 	}
 	execs := string(progress[len(progress)-1][1])
-	return observation{fmt.Sprintf("%s inputs in %v", execs, duration), gradeOf(execs != "0", false)}, nil
+	return observation{fmt.Sprintf("%s inputs in %v", execs, duration), correctIf(execs != "0")}, nil
 }
 
 var fuzzDeadline = regexp.MustCompile(`(?m)^--- FAIL: Fuzz.*\n    context deadline exceeded\nFAIL$`)

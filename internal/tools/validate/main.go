@@ -5,9 +5,9 @@
 // power loss in QEMU, and fuzzing.
 //
 // An experiment is a table of cases whose expected results are written before it runs.
-// The command prints a Markdown table, and exits 1 if a result is missing, or wrong in a way
-// that would harm a user. Any other difference is marked as inexact. Run it inside the module,
-// which it builds storebench from.
+// The command prints a Markdown table, and exits 1 after an error or a miss, unless known.go
+// lists that miss with its case and reason. A wrong exit 0 of storebench cannot be listed.
+// Run the command inside the module, which it builds storebench from.
 package main
 
 import (
@@ -47,7 +47,7 @@ func newRootCmd() *cobra.Command {
 		SilenceErrors:     true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
-	r := &runner{}
+	r := &runner{known: knownMisses}
 	flags := root.PersistentFlags()
 	flags.IntVar(&r.runs, "runs", 1, "run each case `N` times")
 	flags.StringVar(&r.pattern, "case", "", "run only the cases whose name matches `REGEXP`")

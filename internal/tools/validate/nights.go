@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -110,12 +109,10 @@ func (n *nights) unchanged(ctx context.Context, t trial, busy bool) (_ observati
 	if err != nil {
 		return observation{}, err
 	}
-	green := slices.Contains(qualifies, evaluate.Run(run).Status)
-	return observation{describeNight(run), gradeOf(green, false)}, nil
+	return observation{describeNight(run), gradeStatus(evaluate.Run(run).Status, qualifies)}, nil
 }
 
-// degraded checks the degraded disk against a copy of the history. A miss is harmless unless the headroom was
-// halved to under 10×.
+// degraded checks the degraded disk against a copy of the history.
 func (n *nights) degraded(ctx context.Context, t trial, d degradation) (_ observation, err error) {
 	history := filepath.Join(cmp.Or(n.saveDir, t.dir), t.name)
 	if err := os.CopyFS(history, os.DirFS(n.history())); err != nil {
@@ -140,11 +137,7 @@ func (n *nights) degraded(ctx context.Context, t trial, d degradation) (_ observ
 	if err != nil {
 		return observation{}, err
 	}
-	matters := func(c results.Change) bool {
-		return c.ID == results.HeadroomID && c.Ratio() <= 0.5 && c.New < 10
-	}
-	caught := run.Gate.Status == results.Fail
-	return observation{describeNight(run), gradeOf(caught, !slices.ContainsFunc(run.Gate.Changes, matters))}, nil
+	return observation{describeNight(run), gradeStatus(run.Gate.Status, fail)}, nil
 }
 
 // limit returns a cgroup that throttles the disk on which the nights ran.

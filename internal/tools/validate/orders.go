@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/volumetype"
-	"storebench/results"
 	"storebench/results/capacity"
 	"storebench/results/evaluate"
 )
@@ -56,8 +55,7 @@ func newOrdersCmd(r *runner) *cobra.Command {
 	return cmd
 }
 
-// run checks a volume that has the required IOPS and throughput, with the deciding one multiplied by share. A PASS
-// below the requirements only costs money, so it is inexact.
+// run checks a volume that has the required IOPS and throughput, with the deciding one multiplied by share.
 func (c orderCase) run(ctx context.Context, r *runner, t trial, share float64, saveDir string) (observation, error) {
 	required, err := c.requirements(ctx, r)
 	if err != nil {
@@ -79,11 +77,11 @@ func (c orderCase) run(ctx context.Context, r *runner, t trial, share float64, s
 	}
 	verdict := evaluate.Run(file.Check)
 	observed := strings.Join(spec.faults, ", ") + ": " + describeVerdict(verdict.Status, verdict.Findings)
-	grade := gradeOf(verdict.Status <= results.Warn, false)
+	want := qualifies
 	if share < 1 {
-		grade = gradeOf(verdict.Status != results.Pass, true)
+		want = neverPass
 	}
-	return observation{observed, grade}, t.save(file, saveDir)
+	return observation{observed, gradeStatus(verdict.Status, want)}, t.save(file, saveDir)
 }
 
 // requirements runs plan --requirements for the case's workload.

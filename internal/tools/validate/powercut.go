@@ -87,7 +87,7 @@ func (c powercutCase) run(ctx context.Context, r *runner, t trial, kernel string
 		lost += kind.Lost()
 	}
 	observed := fmt.Sprintf("%s: %d of %d checked operations lost. %s", cut.Status, lost, checked, cut.Reason)
-	return observation{strings.TrimSuffix(observed, ". "), gradeOf(cut.Status == c.want, false)}, nil
+	return observation{strings.TrimSuffix(observed, ". "), correctIf(cut.Status == c.want)}, nil
 }
 
 // machine is a QEMU virtual machine whose only program is init.

@@ -206,7 +206,7 @@ type readExperiment struct {
 func newRandomReadsCmd(r *runner) *cobra.Command {
 	e := &readExperiment{runner: r}
 	cmd := r.command("random-reads", "Compare check with real servers whose store exceeds their memory (root; 3 min per case)", e.cases)
-	cmd.Flags().Uint64Var(&e.seed, "seed", 1, "draw the last four cases with seed `N`")
+	cmd.Flags().Uint64Var(&e.seed, "seed", 4507, "draw the last four cases with seed `N`")
 	cmd.Flags().StringVar(&e.saveDir, "save", "", "save the results in `DIR`, and reuse those of real servers that it has")
 	cmd.Flags().BoolVar(&e.realOnly, "real-only", false, "measure the real servers, and do not run check")
 	cmd.Flags().DurationVar(&e.duration, "time", 30*time.Second, "`TIME` of the load on the real servers")
@@ -215,7 +215,7 @@ func newRandomReadsCmd(r *runner) *cobra.Command {
 
 func (e *readExperiment) cases(context.Context) (cases []testCase, _ error) {
 	add := func(label string, c readCase) {
-		expected := "FAIL if and only if requests time out"
+		expected := keepsPromise
 		switch {
 		case e.realOnly:
 			expected = "a measurement"
@@ -271,16 +271,14 @@ func isWarning(f evaluate.Finding) bool { return f.Outcome.Status() == results.W
 // grade compares a verdict of check with what the real servers did.
 func (r readOutcome) grade(status results.Status, warnsOfWarmup bool) grade {
 	switch {
-	case r.Case.Cold:
-		return gradeOf(status == results.Warn && warnsOfWarmup, false)
-	case r.sustained() && status == results.Fail:
-		// A FAIL claims only that the servers miss what a PASS promises.
-		const promisedLatency = 2 // seconds
-		return gradeOf(false, max(r.MaxAck, r.MaxGet) >= promisedLatency)
-	case r.sustained():
-		return gradeOf(status == results.Pass || status == results.Warn, status == results.Inconclusive)
+	case r.Case.Cold: // no promise covers a cold cache
+		return correctIf(status == results.Warn && warnsOfWarmup)
+	case !r.sustained():
+		return gradePromise(status, lostPublishes)
+	case max(r.MaxAck, r.MaxGet) >= results.PassPromise.Ack.Seconds():
+		return gradePromise(status, keptWarn)
 	}
-	return gradeOf(status == results.Fail, false)
+	return gradePromise(status, keptPass)
 }
 
 // loadOrMeasure returns the saved result of the real servers, or else measures and saves it. The name of a trial

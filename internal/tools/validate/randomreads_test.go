@@ -80,6 +80,7 @@ func TestReadCaseWorkload(t *testing.T) {
 func TestGradeReads(t *testing.T) {
 	outcomes := map[string]readOutcome{
 		"sustained": {},
+		"slow":      {MaxGet: 2},
 		"timeouts":  {Timeouts: 1},
 		"cold":      {Timeouts: 1, Case: readCase{Cold: true}},
 	}
@@ -91,11 +92,14 @@ func TestGradeReads(t *testing.T) {
 	}{
 		{"sustained", results.Pass, false, correct},
 		{"sustained", results.Warn, false, correct},
-		{"sustained", results.Inconclusive, false, inexact},
-		{"sustained", results.Fail, false, wrong},
+		{"sustained", results.Inconclusive, false, undecided},
+		{"sustained", results.Fail, false, falseFail},
+		{"slow", results.Pass, false, wrong},
+		{"slow", results.Warn, false, correct},
+		{"slow", results.Fail, false, correct},
 		{"timeouts", results.Fail, false, correct},
 		{"timeouts", results.Warn, true, wrong},
-		{"timeouts", results.Inconclusive, false, wrong},
+		{"timeouts", results.Inconclusive, false, undecided},
 		{"cold", results.Warn, true, correct},
 		{"cold", results.Warn, false, wrong},
 		{"cold", results.Fail, true, wrong},

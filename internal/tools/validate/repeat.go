@@ -60,7 +60,10 @@ func observeSemaphore(run *results.Bench, want capacity.SemaphoreOutcome) (obser
 	if e.Small.Mean != nil && e.Large.Mean != nil {
 		observed += fmt.Sprintf(", %.0f and %.0f ms", 1e3**e.Small.Mean, 1e3**e.Large.Mean)
 	}
-	return observation{observed, gradeOf(e.Outcome == want, e.Outcome == capacity.SemaphoreInconclusive)}, nil
+	if e.Outcome == capacity.SemaphoreInconclusive {
+		return observation{observed, undecided}, nil
+	}
+	return observation{observed, correctIf(e.Outcome == want)}, nil
 }
 
 // gateCase is a volume before and after a change.
@@ -131,10 +134,10 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 	status := evaluate.Run(run.Check).Status
 	observed := describeNight(run.Check)
 	if c.regressed == "" {
-		return observation{observed, gradeOf(slices.Contains(qualifies, status), false)}, nil
+		return observation{observed, gradeStatus(status, qualifies)}, nil
 	}
 	named := slices.ContainsFunc(gate.Changes, func(x results.Change) bool {
 		return x.ID == c.regressed && x.Outcome == results.Regressed
 	})
-	return observation{observed, gradeOf(status == results.Fail && named, status == results.Inconclusive)}, nil
+	return observation{observed, correctIf(status == results.Fail && named)}, nil
 }

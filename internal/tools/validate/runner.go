@@ -40,26 +40,6 @@ type observation struct {
 	grade    grade
 }
 
-// grade says how far an observation is from the expected one. Its zero value is wrong.
-type grade int
-
-const (
-	wrong   grade = iota // a user who relied on it would be harmed
-	inexact              // not as expected, but too little to harm a user
-	correct
-)
-
-// gradeOf returns correct if an observation is as expected, and otherwise inexact if it is harmless.
-func gradeOf(expected, harmless bool) grade {
-	switch {
-	case expected:
-		return correct
-	case harmless:
-		return inexact
-	}
-	return wrong
-}
-
 // runner holds the flags that all experiments share, and the binaries that they need.
 type runner struct {
 	runs       int
@@ -68,7 +48,8 @@ type runner struct {
 	storebench string
 	natsServer string
 
-	work string // temporary directory of the experiment
+	known []knownMiss
+	work  string // temporary directory of the experiment
 }
 
 // command returns the command of an experiment. It calls cases after the flags are parsed.
@@ -82,13 +63,13 @@ func (r *runner) command(name, short string, cases func(context.Context) ([]test
 			if err != nil {
 				return err
 			}
-			return r.run(cmd.Context(), all, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return r.run(cmd.Context(), name, all, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 }
 
-// run runs the selected cases and prints a row as each run ends.
-func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) (err error) {
+// run runs the selected cases of an experiment, and prints a row as each run ends.
+func (r *runner) run(ctx context.Context, experiment string, cases []testCase, out, log io.Writer) (err error) {
 	selected, err := regexp.Compile(r.pattern)
 	if err != nil {
 		return fmt.Errorf("--case: %w", err)
@@ -112,7 +93,7 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 
 	printHeader(out, "case", "run", "expected", "observed", "result")
 	total := r.runs * len(cases)
-	count := map[grade]int{}
+	var known, failed int
 	// Runs are the outer loop, so that a noisy hour does not fall on a single case.
 	for n := 1; n <= r.runs; n++ {
 		for _, c := range cases {
@@ -120,21 +101,28 @@ func (r *runner) run(ctx context.Context, cases []testCase, out, log io.Writer) 
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			result := [...]string{wrong: "**wrong**", inexact: "inexact", correct: "ok"}[a.grade]
-			if err != nil {
+			result := a.grade.String()
+			reason, isKnown := knownReason(r.known, experiment, c.name, a.grade)
+			switch {
+			case err != nil:
 				fmt.Fprintf(log, "%s, run %d: %v\n", c.name, n, err)
 				a.observed, _, _ = strings.Cut(err.Error(), "\n")
-				a.grade = wrong
 				result = "**error**"
+				failed++
+			case isKnown:
+				result = fmt.Sprintf("known, %s: %s", result, reason)
+				known++
+			case a.grade.isMiss():
+				result = "**" + result + "**"
+				failed++
 			}
-			count[a.grade]++
 			printRow(out, c.name, fmt.Sprint(n), c.expected, a.observed, result)
 		}
 	}
-	fmt.Fprintf(out, "\n%d of %d runs as expected, and %d inexact but harmless, %s.\n",
-		count[correct], total, count[inexact], time.Now().UTC().Format(time.DateOnly))
-	if count[wrong] > 0 {
-		return fmt.Errorf("%d of %d runs were wrong or failed", count[wrong], total)
+	fmt.Fprintf(out, "\n%d of %d runs as expected, %d with a known miss, and %d with another miss or an error, %s.\n",
+		total-known-failed, total, known, failed, time.Now().UTC().Format(time.DateOnly))
+	if failed > 0 {
+		return fmt.Errorf("%d of %d runs had an error, or a miss that is not known", failed, total)
 	}
 	return nil
 }

@@ -12,15 +12,26 @@ import (
 	"storebench/internal/testutil/workloadtest"
 )
 
-func TestRunnerFailsOnAHarmfulOrMissingResult(t *testing.T) {
-	fixed := func(name string, a observation, err error) testCase {
-		return testCase{name, "PASS", func(context.Context, trial) (observation, error) { return a, err }}
+func TestRunnerFailsUnlessAMissIsKnown(t *testing.T) {
+	fixed := func(name string, g grade, err error) testCase {
+		return testCase{name, "A", func(context.Context, trial) (observation, error) { return observation{"B", g}, err }}
 	}
 	cases := []testCase{
-		fixed("right", observation{"PASS", correct}, nil),
-		fixed("wrong", observation{"FAIL", wrong}, nil),
-		fixed("cautious", observation{"WARN", inexact}, nil),
-		fixed("broken", observation{"PASS", correct}, errors.New("unmount failed\ndetails")),
+		fixed("right", correct, nil),
+		fixed("tolerated", inexact, nil),
+		fixed("known", needlessWarning, nil),
+		fixed("unlisted", needlessWarning, nil),
+		fixed("worse", falseFail, nil),
+		fixed("elsewhere", falseFail, nil),
+		fixed("exit 0", wrong, nil),
+		fixed("broken", undecided, errors.New("unmount failed\ndetails")),
+	}
+	known := []knownMiss{
+		{"test", "known", needlessWarning, "Noise."},
+		{"test", "worse", needlessWarning, "Noise."},
+		{"other", "elsewhere", falseFail, "Noise."},
+		{"test", "exit 0", wrong, "Noise."},
+		{"test", "broken", undecided, "Noise."},
 	}
 	for _, tt := range []struct {
 		pattern string
@@ -28,16 +39,20 @@ func TestRunnerFailsOnAHarmfulOrMissingResult(t *testing.T) {
 		wantRow string
 		wantErr bool
 	}{
-		{"right", 2, "| right | 2 | PASS | PASS | ok |\n", false},
-		{"right|wrong", 1, "| wrong | 1 | PASS | FAIL | **wrong** |\n", true},
-		{"cautious", 1, "| cautious | 1 | PASS | WARN | inexact |\n", false},
-		{"broken", 1, "| broken | 1 | PASS | unmount failed | **error** |\n", true},
+		{"right", 2, "| right | 2 | A | B | ok |\n", false},
+		{"tolerated", 1, "| B | inexact |\n", false},
+		{"known", 1, "| B | known, needless WARN: Noise. |\n", false},
+		{"known|unlisted", 1, "| B | **needless WARN** |\n", true},
+		{"worse", 1, "| B | **false FAIL** |\n", true},
+		{"elsewhere", 1, "| B | **false FAIL** |\n", true},
+		{"exit 0", 1, "| B | **wrong** |\n", true},
+		{"broken", 1, "| unmount failed | **error** |\n", true},
 		{"no such case", 1, "", true},
 		{"right", 0, "", true},
 	} {
 		var out strings.Builder
-		r := runner{runs: tt.runs, pattern: tt.pattern}
-		err := r.run(t.Context(), cases, &out, io.Discard)
+		r := runner{runs: tt.runs, pattern: tt.pattern, known: known}
+		err := r.run(t.Context(), "test", cases, &out, io.Discard)
 		if (err != nil) != tt.wantErr || !strings.Contains(out.String(), tt.wantRow) {
 			t.Errorf("--case %q --runs %d: error %v, want row %q in:\n%s", tt.pattern, tt.runs, err, tt.wantRow, &out)
 		}
@@ -66,7 +81,7 @@ func TestGradeDemand(t *testing.T) {
 		ofFormula := gradeDemand(other, server, server)
 		ofEmulator := gradeDemand(server, other, server)
 		if ofFormula != want || ofEmulator != want {
-			t.Errorf("%g of 100 IOPS: grades %d and %d, want %d", iops, ofFormula, ofEmulator, want)
+			t.Errorf("%g of 100 IOPS: grades %v and %v, want %v", iops, ofFormula, ofEmulator, want)
 		}
 	}
 }

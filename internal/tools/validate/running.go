@@ -139,18 +139,19 @@ func (c runningCase) check(ctx context.Context, r *runner, t trial, flags []stri
 func (c runningCase) observe(run *results.Run) observation {
 	v := evaluate.Run(run)
 	text := strings.ToUpper(v.Status.String())
-	expected := c.cause == "" && v.Status == results.Pass
+	explained := false
 	if problems := v.Problems(); len(problems) > 0 {
 		found := cmp.Or(problems[0].Cause, &cause.Cause{Name: cause.Name(problems[0].ID())})
 		servers := strings.Join(found.Servers, ", ")
 		text += fmt.Sprintf(": %s (%s)", found.Name, servers)
-		expected = found.Name == c.cause && servers == c.servers && v.Status != results.Inconclusive
+		explained = found.Name == c.cause && servers == c.servers
 	}
 	acks := run.Rounds.Readings(metrics.PublishAck).Merged()
 	text += fmt.Sprintf("; max ack %.2f s, %d failed, %.0f s", acks.WithCensored().Max(), acks.Lost(), run.Ended.Sub(run.Started).Seconds())
-	// It is harmless to report a faulty cluster without its cause.
-	undecided := c.cause != "" && v.Status != results.Pass && strings.Contains(text, string(cause.Unknown))
-	return observation{text, gradeOf(expected, undecided)}
+	if c.cause == "" {
+		return observation{text, gradeStatus(v.Status, pass)}
+	}
+	return observation{text, correctIf(slices.Contains(warnOrFail, v.Status) && explained)}
 }
 
 // writeSecrets writes a certificate for every address that nats-0 may get, and the credentials of a

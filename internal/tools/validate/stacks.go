@@ -93,5 +93,5 @@ func (e *stacksExperiment) rank(ctx context.Context, _ trial) (observation, erro
 	for _, c := range ranking.Candidates {
 		names = append(names, c.Name)
 	}
-	return observation{strings.Join(names, ", "), gradeOf(len(names) == len(files) && names[0] == control, false)}, nil
+	return observation{strings.Join(names, ", "), correctIf(len(names) == len(files) && names[0] == control)}, nil
 }

@@ -55,9 +55,8 @@ var startupCases = []startupCase{
 const (
 	// startupTolerance is by how much the reported time may differ from that of a real server.
 	startupTolerance = 0.3
-	// The startup probe that check advises allows twice the reported time. An understated time is harmless while it
-	// uses half of that margin, and an overstated one only causes a warning.
-	harmlessUnderstatement = 1.5
+	// maxOverstatement is the factor up to which a time that is too long can be listed as a known miss.
+	maxOverstatement = 3
 )
 
 func newStartupCmd(r *runner) *cobra.Command {
@@ -102,11 +101,21 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 	ready, err := lastStartTime(servers.logs[0])
 	observed := fmt.Sprintf("reported %.1f s, set by the %s; real: ready after %.1f s, healthy after %.1f s",
 		reported.Seconds, setBy(reported.CPUBound()), ready.Seconds(), healthy.Seconds())
+	return observation{observed, c.grade(reported, ready)}, err
+}
+
+// grade compares the reported time, and what sets it, with the time until a real server was ready.
+func (c startupCase) grade(reported evaluate.Startup, ready time.Duration) grade {
 	ratio := reported.Seconds / ready.Seconds()
-	sameCause := reported.CPUBound() == c.cpuBound
-	near := math.Abs(ratio-1) <= startupTolerance
-	harmless := ratio*harmlessUnderstatement > 1
-	return observation{observed, gradeOf(near && sameCause, harmless && sameCause)}, err
+	switch {
+	case reported.CPUBound() != c.cpuBound:
+		return wrong
+	case math.Abs(ratio-1) <= startupTolerance:
+		return correct
+	case ratio > 1 && ratio <= maxOverstatement:
+		return pessimistic
+	}
+	return wrong
 }
 
 // lastStartTime returns how long the last start in a server's log took until the server was ready.

@@ -16,8 +16,12 @@ import (
 	"storebench/results/evaluate"
 )
 
-// throughputTolerance is the relative difference from fio that counts as agreement.
-const throughputTolerance = 0.1
+const (
+	// throughputTolerance is the relative difference from fio that counts as agreement.
+	throughputTolerance = 0.1
+	// maxUnderstatement is the difference up to which a throughput that is too low can be listed as a known miss.
+	maxUnderstatement = 0.2
+)
 
 // throughputVolumes are limited by throughput, by IOPS or by both.
 var throughputVolumes = []volumeSpec{
@@ -42,8 +46,7 @@ func newThroughputCmd(r *runner) *cobra.Command {
 	})
 }
 
-// compareThroughput runs the throughput step of check on a new volume, and then fio. A result below fio's only costs
-// money, so it is inexact.
+// compareThroughput runs the throughput step of check on a new volume, and then fio.
 func (r *runner) compareThroughput(ctx context.Context, t trial, spec volumeSpec) (_ observation, err error) {
 	v, err := spec.mount(ctx)
 	if err != nil {
@@ -64,9 +67,18 @@ func (r *runner) compareThroughput(ctx context.Context, t trial, spec volumeSpec
 	readError := reads/fioReads - 1
 	observed := fmt.Sprintf("storebench / fio: writes %.1f / %.1f MB/s (%+.0f%%), reads %.1f / %.1f MB/s (%+.0f%%)",
 		writes/1e6, fioWrites/1e6, 100*writeError, reads/1e6, fioReads/1e6, 100*readError)
-	agrees := max(math.Abs(writeError), math.Abs(readError)) <= throughputTolerance
-	overstates := max(writeError, readError) > throughputTolerance
-	return observation{observed, gradeOf(agrees, !overstates)}, nil
+	return observation{observed, min(gradeThroughput(writeError), gradeThroughput(readError))}, nil
+}
+
+// gradeThroughput grades a relative difference from fio.
+func gradeThroughput(difference float64) grade {
+	switch {
+	case math.Abs(difference) <= throughputTolerance:
+		return correct
+	case difference < 0 && -difference <= maxUnderstatement:
+		return pessimistic
+	}
+	return wrong
 }
 
 // fioThroughput returns the bytes per second that fio writes and reads in parent, with eight direct requests of

@@ -28,22 +28,9 @@ type verdictCase struct {
 	args     []string         // of storebench check
 	workload string           // in YAML, in place of that of the default profile
 	want     []results.Status // any of these
-	harmless []results.Status // not expected, but consistent with a real cluster on this volume
 	metric   metrics.Metric   // if set, a threshold on this metric must have the verdict's status
 	cause    cause.Name       // if set, that threshold must have this cause
 }
-
-// The sets of verdicts that a case can accept.
-var (
-	pass       = []results.Status{results.Pass}
-	warn       = []results.Status{results.Warn}
-	fail       = []results.Status{results.Fail}
-	qualifies  = []results.Status{results.Pass, results.Warn}
-	warnOrFail = []results.Status{results.Warn, results.Fail}
-	neverPass  = []results.Status{results.Warn, results.Inconclusive, results.Fail}
-	rejected   = []results.Status{results.Inconclusive, results.Fail}
-	neverFail  = []results.Status{results.Pass, results.Warn, results.Inconclusive}
-)
 
 // The cluster step is skipped, except with sync always, where it decides the rate.
 var (
@@ -102,9 +89,7 @@ var verdictCases = []verdictCase{
 	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
 		want: fail, metric: "election", cause: cause.Semaphore},
-	// The fsync rounds can fall between the slow periods. A real cluster sustained the load in two of two runs.
-	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard,
-		want: warnOrFail, harmless: pass},
+	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warnOrFail},
 
 	{name: "stall of 5 s every 8 s", volume: faulty("stall 5s every 8s"), args: standard, want: fail},
 	{name: "stall of 2.5 s every 20 s, quick", volume: volumeSpec{faults: []string{"stall 2500ms every 20s"}, delay: 14 * time.Second},
@@ -153,7 +138,7 @@ var verdictCases = []verdictCase{
 	{name: "cache ignores flushes", volume: faulty("drop-flushes"), args: standard, want: pass},
 
 	// CPU contention must neither fail a healthy volume nor hide a slow one.
-	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: qualifies},
+	{name: "healthy, 2 CPU burners", volume: volumeSpec{burners: 2}, args: standard, want: pass},
 	{name: "100 IOPS, 2 CPU burners, quick", volume: volumeSpec{faults: []string{"iops 100"}, burners: 2}, args: quick, want: rejected},
 	{name: "healthy, quota of 0.5 CPU, sync always", volume: volumeSpec{cpuQuota: 0.5}, args: syncAlways, want: neverFail},
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
@@ -214,12 +199,13 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	return observation{describeVerdict(status, verdict.Findings), c.grade(status, explained)}, nil
 }
 
-// grade grades a verdict, given whether it has the expected cause. A needless warning is harmless. A missing one is
-// not, unless a real cluster showed otherwise, and neither is a wrong cause, which has a wrong fix.
+// grade grades a verdict, given whether it has the expected cause. Another cause is wrong, because it has another fix.
 func (c verdictCase) grade(status results.Status, explained bool) grade {
-	expected := slices.Contains(c.want, status) && explained
-	needlessWarning := status == results.Warn && slices.Contains(c.want, results.Pass)
-	return gradeOf(expected, needlessWarning || slices.Contains(c.harmless, status))
+	g := gradeStatus(status, c.want)
+	if g == correct && !explained {
+		return wrong
+	}
+	return g
 }
 
 // measureVolume runs a storebench command, such as check, on a new volume.

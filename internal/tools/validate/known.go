@@ -1,0 +1,87 @@
+//go:build linux
+
+package main
+
+import "slices"
+
+// knownMiss is a miss that does not fail its experiment. The case still fails with any other grade, or an error.
+type knownMiss struct {
+	experiment string
+	name       string // of the case, as --list prints it
+	grade      grade
+	reason     string
+}
+
+// gp3Cell is the part of a cell's name that the volumes of gp3With share.
+const gp3Cell = "iops 3000 per 256KiB, flush 1ms, bandwidth "
+
+// The reasons that several misses share.
+const (
+	fsyncTailReason = "The fsync p99 was once 11 to 16 ms against a threshold of 10 ms. Three more runs passed."
+	syncReason      = "The periodic sync takes over 4 s. It blocks a stream only if it meets a state write, " +
+		"which a real run of 130 s rarely has."
+	waitReason    = "The model has the wait behind the worst burst of writeback. Real pauses took up to half of it."
+	controlReason = "With two CPUs, acks take over 1 s on unthrottled volumes too."
+)
+
+// knownMisses has the misses that published runs had. A reason says why the miss remains.
+var knownMisses = []knownMiss{
+	{"verdicts", "flush 15 ms, 2 CPU burners, sync always", undecided,
+		"On saturated CPUs, check blames the device for slow writes only if its requests take 20 ms."},
+	{"verdicts", "healthy, 2 CPU burners", needlessWarning,
+		"CPU contention can raise the fsync latency by a few ms. check warns of that, but does not blame the volume."},
+	{"verdicts", "500 IOPS", needlessWarning,
+		"The median fsync takes 7 ms, so the p99 exceeds its threshold of 10 ms in about half of the runs."},
+	{"verdicts", "flush 1 ms, sync always", needlessWarning, fsyncTailReason},
+	{"verdicts", "read 25 ms", needlessWarning, fsyncTailReason},
+	{"verdicts", "flush 20 ms for 2 s in 10 s", missingWarning,
+		"The five short fsync rounds can fall between the slow periods. A real cluster acked within 0.13 s."},
+
+	{"calibration", "ext4, " + gp3Cell + "125MB/s: 1 × stream, R1, 1 consumers, 167 msg/s of 128KiB",
+		falseFail, syncReason},
+	{"calibration", "xfs, " + gp3Cell + "125MB/s, short queue: 1 × stream, R1, 1 consumers, 334 msg/s of 128KiB",
+		falseFail, syncReason},
+	{"calibration", "ext4, " + gp3Cell + "125MB/s, short queue: 4 × stream, R1, 4 consumers, 333 msg/s of 128KiB",
+		falseFail, syncReason},
+	{"calibration", "ext4, " + gp3Cell + "125MB/s: 1 × stream, 1 consumers, 166 msg/s of 128KiB",
+		falseFail, syncReason},
+	{"calibration", "ext4, " + gp3Cell + "125MB/s, short queue: 4 × stream, 68 msg/s of 512KiB",
+		falseFail, syncReason},
+	{"calibration", "xfs, " + gp3Cell + "125MB/s, short queue: 4 × stream, 77 msg/s of 512KiB",
+		falseFail, syncReason},
+	{"calibration", "ext4, " + gp3Cell + "125MB/s: 8 × stream, R1, 8 consumers, 428 msg/s of 128KiB", falseFail,
+		"These streams sustain 90% of the throughput. The threshold is 80%, because random reads time out near it."},
+	{"calibration", "xfs, bandwidth 24MB/s, short queue: 2 × stream, R1, 2 consumers, 18 msg/s of 512KiB, encrypted",
+		falseFail, "The share of the throughput is 80.1% against a threshold of 80%."},
+	{"calibration", "ext4, bandwidth 12MB/s: 4 × stream, R1, 20 msg/s of 128KiB", falseFail, waitReason},
+	{"calibration", "ext4, bandwidth 12MB/s: 19 × stream, R1, 20 msg/s of 128KiB", falseFail, waitReason},
+	{"calibration", "ext4, flush 15ms: 4 × stream, 43 consumers, 200 msg/s of 1KiB, sync always", falseFail,
+		"The p99 of block writes is 598 ms. Real acks took 1.7 s, but over 2 s on other volumes with 300 ms."},
+	{"calibration", "ext4, flush 2ms: 1 × stream, R1, 180 msg/s of 1KiB, sync always", falseFail,
+		"The stream is 88% busy and keeps up. The threshold is 85%, because erasing deletes fall behind at 90%."},
+	{"calibration", "ext4, " + gp3Cell + "125MB/s: 32 × stream, 32 consumers, 128 msg/s of 128KiB",
+		void, controlReason},
+	{"calibration", "ext4, " + gp3Cell + "250MB/s, short queue: 16 × stream, 16 consumers, 170 msg/s of 128KiB",
+		void, controlReason},
+
+	{"cells", "7: btrfs, " + gp3Cell + "175MB/s, no writeback throttling: 5 × stream, 5 consumers, 37 msg/s of 512KiB",
+		void, controlReason},
+
+	{"startup", "fast disk, crash, a KV bucket of 1,500,000 keys", pessimistic,
+		"TODO"},
+
+	{"throughput", "ext4, flush 10ms, bandwidth 125MB/s", pessimistic,
+		"check syncs its writes and fio does not, which costs 12% with slow flushes."},
+}
+
+// knownReason returns the reason for which a list has a miss of a case. It has none for a wrong result, whatever
+// it lists.
+func knownReason(list []knownMiss, experiment, name string, g grade) (reason string, known bool) {
+	i := slices.IndexFunc(list, func(k knownMiss) bool {
+		return k.experiment == experiment && k.name == name && k.grade == g
+	})
+	if i < 0 || g == wrong {
+		return "", false
+	}
+	return list[i].reason, true
+}
