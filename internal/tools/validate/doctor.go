@@ -89,10 +89,11 @@ func volumeFault(servers []int, faults ...string) fault {
 	return func(_ context.Context, c *cluster) error { return c.setFaults(servers, faults...) }
 }
 
-// restartOn kills server 0 and restarts it on a volume with the given faults.
+// restartOn injects faults into all volumes, and then kills and restarts server 0. The other servers need the faults
+// too, because they hold the elections.
 func restartOn(faults ...string) fault {
 	return func(ctx context.Context, c *cluster) error {
-		return errors.Join(c.Node(0).Kill(ctx), c.setFaults(server0, faults...), c.Node(0).Restart())
+		return errors.Join(c.setFaults(allServers, faults...), c.Node(0).Kill(ctx), c.Node(0).Restart())
 	}
 }
 
