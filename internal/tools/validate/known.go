@@ -27,7 +27,7 @@ const (
 // knownMisses has the misses that published runs had. A reason says why the miss remains.
 var knownMisses = []knownMiss{
 	{"verdicts", "flush 15 ms, 2 CPU burners, sync always", undecided,
-		"On saturated CPUs, check blames the device for slow writes only if its requests take 20 ms."},
+		"On saturated CPUs, check blames the device only if its requests take 20 ms. These take 16 ms."},
 	{"verdicts", "healthy, 2 CPU burners", needlessWarning,
 		"CPU contention can raise the fsync latency by a few ms. check warns of that, but does not blame the volume."},
 	{"verdicts", "500 IOPS", needlessWarning,
@@ -68,7 +68,7 @@ var knownMisses = []knownMiss{
 		void, controlReason},
 
 	{"startup", "fast disk, crash, a KV bucket of 1,500,000 keys", pessimistic,
-		"TODO"},
+		"check times twice the bytes of the values, which an old bucket takes. The real bucket is new."},
 
 	{"throughput", "ext4, flush 10ms, bandwidth 125MB/s", pessimistic,
 		"check syncs its writes and fio does not, which costs 12% with slow flushes."},
