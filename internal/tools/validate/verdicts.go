@@ -119,8 +119,9 @@ var verdictCases = []verdictCase{
 
 	// Even with 300 ms per read, a real cluster kept the promise of PASS. Its restart took 103 s.
 	{name: "read 25 ms", volume: faulty("read 25ms"), args: standard, want: pass},
-	{name: "read 100 ms, one stream, quick", volume: faulty("read 100ms"), args: oneStream, want: warn, metric: "last_checksum", cause: cause.Device},
-	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: warn, metric: "last_checksum", cause: cause.Device},
+	{name: "read 100 ms, one encrypted stream, quick", volume: faulty("read 100ms"), args: append([]string{"--cipher", "chacha"}, oneStream...),
+		want: warn, metric: "last_checksum", cause: cause.Device},
+	{name: "read 300 ms", volume: faulty("read 300ms"), args: standard, want: qualifies},
 	{name: "restored from a snapshot", volume: faulty("first read 100ms"), args: standard, want: pass},
 
 	{name: "flush 1 ms, one work queue, sync always, quick", volume: faulty("flush 1ms"), args: oneQueue, want: fail, metric: "backlog", cause: cause.Device},
