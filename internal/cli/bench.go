@@ -61,7 +61,7 @@ func newBench() *cobra.Command {
 writes on the volume of DIR, for each combination (cell) of concurrency, I/O
 semaphore size, cipher and message size. Print latency percentiles, ops/s,
 semaphore wait and CPU use per cell, then whether the smallest semaphore size
-delayed operations.
+delayed operations, or with one size, which operation is the slowest.
 
 DIR is an existing, writable directory on a volume without live JetStream data.
 Concurrency N is N concurrent operations, each on its own stream or file. They
@@ -100,7 +100,7 @@ Guide: docs/benchmark.md`,
 func (f *benchFlags) addTo(cmd *cobra.Command) {
 	f.addGroupFlagsExcept(cmd, "size", "get-rate") // --size is a list here, and bench reports no gets
 	f.addVersionAndSync(cmd)
-	f.runFlags.addTo(cmd, "total run `TIME`, such as 5m (default: about a minute, longer on a slow volume)",
+	f.runFlags.addTo(cmd, "total run `TIME`, such as 5m (default: about a minute, longer with more cells)",
 		render.BenchFormats)
 	f.addCellFlags(cmd)
 	f.Rounds = 3
@@ -108,7 +108,7 @@ func (f *benchFlags) addTo(cmd *cobra.Command) {
 	f.out.addHistogram(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("profile").Usage = "`NAME` or file of the profile with the base workload"
-	flags.Lookup("quiet").Usage = "print no progress and no latency tables"
+	flags.Lookup("quiet").Usage = "print only the result, and no tables or progress"
 	flags.Lookup("verbose").Usage = "also print the other measurements of each cell"
 	markRare(cmd, "rounds", "profile", "consumers", "replicas", "fanout", "kind", "stream-config", "stored")
 }

@@ -66,6 +66,21 @@ type SemaphoreEffect struct {
 	Outcome      SemaphoreOutcome
 }
 
+// Doubled reports whether the mean latency is at least MinSemaphoreFactor times as long with the small size.
+func (e SemaphoreEffect) Doubled() bool {
+	return e.Small.Mean != nil && e.Large.Mean != nil && *e.Small.Mean >= MinSemaphoreFactor**e.Large.Mean
+}
+
+// Queued reports whether the semaphore doubled the mean latency, however short that is. Every round must be slower,
+// and the wait for the semaphore must explain at least half of the increase.
+func (e SemaphoreEffect) Queued() bool {
+	if !e.Doubled() || e.Small.SemaphoreWait == nil {
+		return false
+	}
+	increase := *e.Small.Mean - *e.Large.Mean
+	return e.Small.AlwaysSlowerThan(e.Large) && *e.Small.SemaphoreWait >= increase/2
+}
+
 // Tables returns the results of each probe of a benchmark.
 func Tables(b *results.Bench) (tables []Table) {
 	for _, cells := range results.GroupBy(b.Cells, func(c results.Cell) string { return c.Probe }) {
@@ -77,6 +92,62 @@ func Tables(b *results.Bench) (tables []Table) {
 		tables = append(tables, t)
 	}
 	return tables
+}
+
+// Spread returns the largest ratio between the mean latencies of two rounds of one row. It is unknown if no row has
+// two rounds.
+func (t Table) Spread() (ratio float64, known bool) {
+	for _, r := range t.Rows {
+		if len(r.means) > 1 && slices.Min(r.means) > 0 {
+			ratio = max(ratio, slices.Max(r.means)/slices.Min(r.means))
+		}
+	}
+	return ratio, ratio > 0
+}
+
+// Fastest returns the row with the lowest mean latency.
+func (t Table) Fastest() Row { return slices.MinFunc(t.Rows, compareMeans) }
+
+// Slowest returns the row with the highest mean latency, and whether any row was measured. Operations that timed
+// out are the slowest. Otherwise a CPU-bound row counts only if all are, because it shows little of the volume.
+func Slowest(tables []Table) (slowest Row, found bool) {
+	var measured, ofVolume []Row
+	for _, t := range tables {
+		for _, r := range t.Rows {
+			if !r.measured() {
+				continue
+			}
+			measured = append(measured, r)
+			if r.incomplete() || !r.CPUBound() {
+				ofVolume = append(ofVolume, r)
+			}
+		}
+	}
+	switch {
+	case ofVolume != nil:
+		return slices.MaxFunc(ofVolume, compareMeans), true
+	case measured != nil:
+		return slices.MaxFunc(measured, compareMeans), true
+	}
+	return Row{}, false
+}
+
+// compareMeans orders rows by their mean latency. An unknown one is the highest.
+func compareMeans(a, b Row) int {
+	mean := func(r Row) float64 {
+		if r.Mean == nil || r.incomplete() {
+			return math.Inf(1)
+		}
+		return *r.Mean
+	}
+	return cmp.Compare(mean(a), mean(b))
+}
+
+// AlwaysSlowerThan reports whether both rows have several rounds, and each of r has a higher mean latency than
+// each of other.
+func (r Row) AlwaysSlowerThan(other Row) bool {
+	severalRounds := len(r.means) > 1 && len(other.means) > 1
+	return severalRounds && slices.Min(r.means) > slices.Max(other.means)
 }
 
 // CPUBound reports whether the CPUs limited the cell, rather than the volume.
@@ -228,7 +299,8 @@ func semaphoreOutcome(small, large Row) SemaphoreOutcome {
 func muchSlower(a, b float64) bool { return a >= MinSemaphoreFactor*b && a-b >= MinSemaphoreDelay }
 
 // compareEffects orders effects by outcome, and then by how much longer the mean latency is with
-// the small semaphore. A timeout is the longest.
+// the small semaphore. A timeout is the longest. Among irrelevant effects, one that doubled the latency is larger
+// than one that did not, so that the noise of a slow operation does not hide the queue of a fast one.
 func compareEffects(a, b SemaphoreEffect) int {
 	outcomes := []SemaphoreOutcome{SemaphoreIrrelevant, SemaphoreInconclusive, SemaphoreMatters}
 	delay := func(e SemaphoreEffect) float64 {
@@ -238,7 +310,16 @@ func compareEffects(a, b SemaphoreEffect) int {
 		return *e.Small.Mean - *e.Large.Mean
 	}
 	byOutcome := slices.Index(outcomes, a.Outcome) - slices.Index(outcomes, b.Outcome)
-	return cmp.Or(byOutcome, cmp.Compare(delay(a), delay(b)))
+	clarity := func(e SemaphoreEffect) int {
+		switch {
+		case e.Outcome != SemaphoreIrrelevant || !e.Doubled():
+			return 0
+		case e.Queued():
+			return 2
+		}
+		return 1
+	}
+	return cmp.Or(byOutcome, clarity(a)-clarity(b), cmp.Compare(delay(a), delay(b)))
 }
 
 // MostAffected returns the largest effect of the size of the I/O semaphore, or nil if no probe was measured

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
-	"strings"
 
 	"storebench/internal/metrics"
 	"storebench/internal/page"
@@ -42,26 +40,31 @@ func (r Bench) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, func(figures *chartSet) page.Page { return r.page(figures, o) })
 }
 
-// page lays out the conclusions, and a table for each probe.
+// page lays out the answer with its chart, and a table for each probe.
 func (r Bench) page(figures *chartSet, o Options) page.Page {
-	p := page.Page{Command: r.Volume.Path, Scope: r.header()}
-	p.Answer.Add("Benchmark", "Latency distributions of nats-server's storage operations")
-	p.Answer.Add("", r.conclusions()...)
+	p := page.Page{Command: r.Volume.Path, Answer: r.answer(), Scope: r.header()}
+	if _, found := r.fault(); found {
+		p.Status = results.Fail.String()
+	}
+	if figures.enabled() {
+		p.Lead = figures.add(r.leadCharts()...)
+	}
 	p.Parts = append(r.resultParts(figures, o), page.BulletList("Notes", r.notes()...))
 	return p
 }
 
-// resultParts returns the latency table of each probe with its charts, and then the other measurements.
+// resultParts returns the latency table of each probe with its folded charts, and then the other measurements.
 func (r Bench) resultParts(figures *chartSet, o Options) (parts []page.Part) {
 	for _, t := range r.tables {
 		part := benchTable(t)
-		if figures.enabled() {
-			part.Figure = figures.add(r.charts(t)...)
-		}
 		if o.Histogram {
 			part.Code = r.histograms(t)
 		}
 		parts = append(parts, part)
+		if figures.enabled() {
+			charts := page.Part{Title: benchTitle(t) + ": charts", Figure: figures.add(r.charts(t)...), Folded: true}
+			parts = append(parts, charts)
+		}
 	}
 	parts = append(parts, compositionParts(&r.Recording, figures)...)
 	for _, t := range r.tables {
@@ -98,7 +101,7 @@ func (r Bench) header() (lines page.Lines) {
 			units.Plural(r.Steps[0].Rounds, "round"), r.Steps[0].Seconds, r.Since(r.Ended)))
 	}
 	lines.Add("Units", "latency in ms; wait = mean I/O semaphore wait, included in mean")
-	lines.Add("", "CPU = use of the CPUs that the cell could use; * if they limited it")
+	lines.Add("", "CPU = utilization; * = limited by the CPUs, not by the volume")
 	return lines
 }
 
@@ -106,18 +109,7 @@ func (r Bench) header() (lines page.Lines) {
 func (r Bench) notes() []string {
 	notes := slices.Clone(r.Notes)
 	add := func(note string) { notes = append(notes, note) }
-	if cpu := r.Rounds.CPUUse(); cpu.Limit() == measure.CPUsContended {
-		add(fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*cpu.Lost))
-	}
-	for _, in := range r.Incidents {
-		switch in.Kind {
-		case results.OutOfTime: // see stepNotes
-		case results.Aborted:
-			add(in.Step + ": operations timed out; values marked > are lower bounds")
-		default:
-			add(withSubject(in.Step, in.Detail))
-		}
-	}
+	notes = append(notes, r.incidentNotes()...)
 	warm := func(r measure.Round) bool { return !r.System.Cache.Cold() }
 	for _, t := range r.tables {
 		for _, row := range t.Rows {
@@ -136,95 +128,18 @@ func (r Bench) notes() []string {
 	return unique(notes)
 }
 
-// conclusions returns what a benchmark shows. If it compared semaphore sizes, the last sentence recommends a
-// value for max_concurrent_io.
-func (r Bench) conclusions() []string {
-	if r.HasIncident(results.Corruption) {
-		text := incidentTexts[results.Corruption]
-		return []string{withPeriod(text.title + ": " + text.impact), withPeriod(capitalize(text.fix))}
-	}
-	sentences := []string{r.cpuConclusion(), r.semaphoreConclusion()}
-	comparedSemaphores := capacity.MostAffected(r.tables) != nil
-	if comparedSemaphores {
-		size := capacity.RecommendedSemaphore(r.tables)
-		defaultSize := capacity.RecommendedSemaphore(nil) // without measurements, it is nats-server's default
-		advice := fmt.Sprintf("Set `max_concurrent_io: %d`.", size)
-		if size == defaultSize {
-			advice = fmt.Sprintf("Keep the default of nats-server 2.12.14, 2.14.4 and later: "+
-				"`max_concurrent_io: %d`.", size)
-		}
-		sentences = append(sentences, advice)
-	}
-	return unique(sentences)
-}
-
-// semaphoreConclusion states whether the size of the I/O semaphore mattered. If so, the largest effect is
-// the evidence.
-func (r Bench) semaphoreConclusion() string {
-	effect := capacity.MostAffected(r.tables)
-	if effect == nil {
-		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return usesSemaphore(c.Settings) }) {
-			return "Only one I/O semaphore size was measured. To test whether it matters, add `--io-semaphore 4,4096`."
-		}
-		return ""
-	}
-	i := slices.IndexFunc(r.tables, func(t capacity.Table) bool { return t.Probe == effect.Small.Probe })
-	t := r.tables[i]
-	describeMean := func(row capacity.Row) string {
-		if row.Mean == nil || row.Latency.Incomplete > 0 {
-			return fmt.Sprint("unknown (timeouts) with ", row.Semaphore)
-		}
-		return fmt.Sprintf("%s ms with %d", formatMillis(*row.Mean), row.Semaphore)
-	}
-	latencyName := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
-	evidence := fmt.Sprintf("%s is %s, and %s", latencyName, describeMean(effect.Small), describeMean(effect.Large))
-	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
-	switch {
-	case effect.Small.Latency.Count == 0:
-		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
-	case effect.Outcome == capacity.SemaphoreInconclusive:
-		return inconclusive + evidence + ", but the rounds show no repeated wait for the semaphore. " +
-			"More `--rounds` may decide it."
-	case effect.Outcome == capacity.SemaphoreMatters:
-		return "The I/O semaphore size matters: " + evidence + "."
-	}
-	return fmt.Sprintf("The I/O semaphore size did not matter %s. Rows may differ, "+
-		"but not by enough to delay Raft: no mean latency is both %d× as long and %.0f ms longer with %d than with %d.",
-		r.semaphoreLoads(), capacity.MinSemaphoreFactor, 1e3*capacity.MinSemaphoreDelay,
-		effect.Small.Semaphore, effect.Large.Semaphore)
-}
-
-// semaphoreLoads names the loads of the cells that use the I/O semaphore, such as
-// "at concurrency 1, 8 and 64".
-func (r Bench) semaphoreLoads() string {
-	var levels, loads []string
-	for _, c := range r.Cells {
-		switch {
-		case c.Semaphore == 0: // the probe does not use the semaphore
-		case runsWorkload(c.Settings):
-			loads = append(loads, "under the workload")
+// incidentNotes describes the incidents, each once.
+func (r Bench) incidentNotes() (notes []string) {
+	for _, in := range r.Incidents {
+		switch in.Kind {
+		case results.OutOfTime: // see stepNotes
+		case results.Aborted:
+			notes = append(notes, in.Step+": operations timed out; values marked > are lower bounds")
 		default:
-			levels = append(levels, strconv.Itoa(c.Concurrency))
+			notes = append(notes, withSubject(in.Step, in.Detail))
 		}
 	}
-	if levels != nil {
-		loads = append(loads, "at concurrency "+page.JoinNames(unique(levels)))
-	}
-	return strings.Join(unique(loads), " or ")
-}
-
-// cpuConclusion names the operations that have a CPU-bound cell.
-func (r Bench) cpuConclusion() string {
-	var names []string
-	for _, t := range r.tables {
-		if slices.ContainsFunc(t.Rows, capacity.Row.CPUBound) {
-			names = append(names, benchTitle(t))
-		}
-	}
-	if names == nil {
-		return ""
-	}
-	return "The rows marked * measure the CPUs, not the volume. They are in " + page.JoinNames(names) + "."
+	return unique(notes)
 }
 
 // cellJSON is a cell in the output of --json. Times are in seconds.
@@ -260,12 +175,16 @@ func (r Bench) summary() any {
 	if e := capacity.MostAffected(r.tables); e != nil {
 		semaphore = &e.Outcome
 	}
+	var conclusions []string
+	for _, line := range r.answer() {
+		conclusions = append(conclusions, line.Value)
+	}
 	return map[string]any{
 		"volume":            r.Volume.Path,
 		"metrics":           byMetric,
 		"io_semaphore":      semaphore,
 		"max_concurrent_io": capacity.RecommendedSemaphore(r.tables),
-		"conclusions":       r.conclusions(),
+		"conclusions":       conclusions,
 		"notes":             r.notes(),
 	}
 }

@@ -14,12 +14,33 @@ var dashPatterns = [][]int{nil, {9, 5}, {2, 4}, {12, 4, 2, 4}, {5, 9}}
 
 func dashPattern(i int) []int { return dashPatterns[i%len(dashPatterns)] }
 
+// leadCharts returns the chart of the headline, if there is one: the latency distributions of the load that the
+// semaphore's size affected most, or else of the slowest operation.
+func (r Bench) leadCharts() []*chart {
+	subject, _ := capacity.Slowest(r.tables)
+	varied := "concurrency"
+	if effect := capacity.MostAffected(r.tables); effect != nil && effect.Small.Latency.Count > 0 {
+		subject = effect.Small
+		varied = "semaphore"
+	}
+	if subject.Latency.Count < 2 { // a single sample makes no curve
+		return nil
+	}
+	t := r.tableOf(subject)
+	load := cellName(t, subject, varied)
+	t.Rows = slices.DeleteFunc(slices.Clone(t.Rows), func(row capacity.Row) bool {
+		return cellName(t, row, varied) != load
+	})
+	c := newPercentileChart(withDetail(benchTitle(t)+": latency by percentile", load))
+	c.addSeries(r.cellCurves(t, t.Rows)...)
+	return []*chart{c}
+}
+
 // charts plots the latency distributions and the rates of the cells of t.
 func (r Bench) charts(t capacity.Table) (charts []*chart) {
 	sizeAndCipher := func(row capacity.Row) string { return cellName(t, row, "concurrency", "semaphore") }
 	for _, rows := range results.GroupBy(t.Rows, sizeAndCipher) {
 		c := newPercentileChart(withDetail(benchTitle(t)+": latency by percentile", sizeAndCipher(rows[0])))
-		c.note = "Each curve ends at its maximum."
 		c.addSeries(r.cellCurves(t, rows)...)
 		charts = append(charts, c)
 	}

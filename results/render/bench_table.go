@@ -129,13 +129,24 @@ func benchTable(t capacity.Table) page.Part {
 	for _, r := range t.Rows {
 		latency := formatPercentiles(r.Latency)
 		row := append(axisCells(columns, r), latency.p50, latency.p99, latency.p999, latency.max)
-		row = append(row, rateCell(r), formatOptionalMillis(r.Mean))
+		row = append(row, rateCell(r), meanCell(r))
 		if hasSemaphore {
 			row = append(row, formatOptionalMillis(r.SemaphoreWait))
 		}
 		p.Rows = append(p.Rows, append(row, cpuCell(r)))
 	}
+	if spread, known := t.Spread(); known {
+		p.Footnote = "Spread: the mean of a row differs by up to " + formatFactor(spread) + " between its rounds."
+	}
 	return p
+}
+
+// meanCell formats the mean latency. It omits the operations that did not complete, so it is then a lower bound.
+func meanCell(r capacity.Row) string {
+	if r.Mean != nil && r.Latency.Incomplete > 0 {
+		return ">" + formatMillis(*r.Mean)
+	}
+	return formatOptionalMillis(r.Mean)
 }
 
 // cpuCell formats the share of its CPUs that a cell used, with a star if the cell was CPU-bound.

@@ -148,7 +148,7 @@ func TestBenchChartsEveryCell(t *testing.T) {
 	for _, b := range []*results.Bench{grid, &single} {
 		report := NewBench(b)
 		var curves, rateCharts int
-		for _, c := range pageCharts(t, report) {
+		for _, c := range pageCharts(t, report)[1:] { // the first repeats the curves of the headline
 			if c.X == byPercentile {
 				curves += len(c.Series)
 			}
