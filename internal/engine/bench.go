@@ -195,8 +195,6 @@ const (
 	defaultBenchTime = 36 * time.Second
 	minDefaultRound  = 400 * ms
 	maxDefaultRound  = 2 * time.Second
-	// measuredShare is the part of the user's duration for the rounds. The rest is for preparing stores.
-	measuredShare = 0.7
 	// minRound is the shortest round that the user's duration must allow.
 	minRound = 50 * ms
 	// roundAllowance is what the time limit allows each round beyond its duration and its probe's overhead.
@@ -271,9 +269,48 @@ func (p benchProbe) steps(req BenchRequest, cells []results.Cell) ([]runner.Step
 				return nil, fmt.Errorf("%s: %s", c.Step, invalid[0].Reason)
 			}
 		}
-		steps = append(steps, runner.Step{Name: c.Step, Probe: p.probe(w, c.Settings), Rounds: req.Rounds})
+		probe := p.probe(w, c.Settings)
+		steps = append(steps, runner.Step{Name: c.Step, Probe: probe, Rounds: req.Rounds, Setup: benchSetup(probe)})
 	}
 	return steps, nil
+}
+
+// The time that a round spends on each concurrent operation besides measuring it, on a healthy volume and two CPUs.
+const (
+	storeSetup = 5 * ms // to create and remove a store
+	// A block of lastChecksum is written, read when its store is reopened, and verified. The last batch of reads also
+	// outlasts the round. With a cipher, each of these passes processes the whole block.
+	plainBlockSetupPerMiB     = 2500 * time.Microsecond
+	encryptedBlockSetupPerMiB = 20 * ms
+)
+
+// benchSetup returns the time that a round of probe needs besides its duration; see runner.Step.Setup. At a high
+// concurrency, that is most of a benchmark.
+func benchSetup(probe probes.Probe) time.Duration {
+	switch p := probe.(type) {
+	case *probes.Fsync:
+		return time.Duration(p.Concurrency) * storeSetup
+	case *probes.BlockWrite:
+		return time.Duration(p.Streams) * storeSetup
+	case *probes.WriteFullState:
+		return time.Duration(p.Streams) * storeSetup
+	case *probes.WriteFullStateStall:
+		return time.Duration(p.Streams) * storeSetup
+	case *probes.LastChecksum:
+		perMiB := plainBlockSetupPerMiB
+		if p.Server.Encrypted() {
+			perMiB = encryptedBlockSetupPerMiB
+		}
+		blockSetup := scaled(perMiB, float64(p.BlockSize)/(1<<20))
+		return time.Duration(p.Concurrency) * (storeSetup + blockSetup)
+	case *probes.Workload, *probes.Failover:
+		return emulationSetup
+	case *probes.Cluster:
+		return clusterSetup
+	case *probes.Catchup:
+		return p.EstimatedTime()
+	}
+	return 0
 }
 
 // benchRoundLength returns the length of every round of steps, which have no duration yet. It returns an
@@ -286,9 +323,9 @@ func benchRoundLength(req BenchRequest, steps []runner.Step) (time.Duration, err
 		return min(length, maxDefaultRound), nil
 	}
 	overhead, _ := runner.PlannedTime(steps) // only setup and cleanup, since the rounds have no length yet
-	length := (scaled(req.Duration, measuredShare) - overhead) / time.Duration(totalRounds)
+	length := (req.Duration - overhead) / time.Duration(totalRounds)
 	if length < minRound {
-		shortest := scaled(overhead+time.Duration(totalRounds)*minRound, 1/measuredShare)
+		shortest := overhead + time.Duration(totalRounds)*minRound
 		suggested := shortest.Truncate(time.Second) + time.Second
 		return 0, fmt.Errorf("--duration %v is too short for %s of %s: use at least %v",
 			req.Duration, units.Plural(len(steps), "cell"), units.Plural(req.Rounds, "round"), suggested)

@@ -141,7 +141,7 @@ func TestBenchDurations(t *testing.T) {
 		each  time.Duration
 	}{
 		{BenchRequest{Semaphores: []int{4, 16, 4096}}, 39, 400 * ms},
-		{BenchRequest{Semaphores: []int{4, 16, 4096}, Duration: 5 * time.Minute}, 39, 1630 * ms},
+		{BenchRequest{Semaphores: []int{4, 16, 4096}, Duration: 5 * time.Minute}, 39, 2080 * ms},
 		{BenchRequest{}, 15, 800 * ms},
 		{BenchRequest{Probes: []string{"fsync", "FSYNC"}}, 3, 2 * time.Second},
 	} {
@@ -150,6 +150,23 @@ func TestBenchDurations(t *testing.T) {
 		if len(cells) != tt.cells || len(steps) != tt.cells || steps[0].Duration != tt.each {
 			t.Errorf("%+v: %d cells with rounds of %v, want %d of %v",
 				tt.req, len(cells), steps[0].Duration, tt.cells, tt.each)
+		}
+	}
+}
+
+// The announced time includes the setup of the stores, and a given duration is the whole time.
+func TestBenchPlannedTime(t *testing.T) {
+	grid := BenchRequest{Concurrency: []int{1, 16, 128}, Semaphores: []int{4, 32, 4096}}
+	timed := grid
+	timed.Duration = 5 * time.Minute
+	for want, req := range map[time.Duration]BenchRequest{
+		141 * time.Second: grid, // as measured once, on two CPUs
+		5 * time.Minute:   timed,
+	} {
+		_, steps, err := benchSteps(withDefaults(req))
+		must(t, err)
+		if got, _ := runner.PlannedTime(steps); (got - want).Abs() > want/20 {
+			t.Errorf("%+v: planned %v, want about %v", req, got, want)
 		}
 	}
 }

@@ -72,11 +72,11 @@ var stepKinds = []stepKind{
 	{
 		name: "workload", probe: func(r Request) probes.Probe { return &probes.Workload{Emulation: emulationOf(r)} },
 		full: rounds{1, 40 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
-		soak: rounds{60, 45 * time.Second, 0}, setup: 2 * time.Second,
+		soak: rounds{60, 45 * time.Second, 0}, setup: emulationSetup,
 	},
 	{
 		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Emulation: emulationOf(r)} },
-		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: 2 * time.Second,
+		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: emulationSetup,
 	},
 	{
 		// The probe does a fixed amount of work, so the duration of its round is only nominal.
@@ -96,6 +96,9 @@ var stepKinds = []stepKind{
 	// A catch-up runs to its end. Its stream is shrunk until the catch-up is expected to fit the round.
 	{name: "catchup", probe: catchupProbe, full: rounds{3, 95 * time.Second, 500 * ms}, setup: clusterSetup},
 }
+
+// emulationSetup is the time to create and fill the stores of a workload on a healthy volume.
+const emulationSetup = 2 * time.Second
 
 // clusterSetup is the time to form a cluster and create its streams on a healthy volume.
 const clusterSetup = 2500 * ms

@@ -87,7 +87,7 @@ func TestDefaultContainer(t *testing.T) {
 		"check":       {container{user: nobody, cpus: 1, memory: 512 << 20}, "check --fail-fast=false", metrics.PublishAck, ""},
 		"sync always": {container{}, "check --probe cluster --sync always --size 16KiB", metrics.PublishRate, "to fit /dev/shm"},
 		"plan":        {container{}, "plan --profile /out/cluster.yaml", metrics.PublishAck, ""},
-		"bench":       {container{user: nobody}, "bench --probe fsync,cluster --rounds 1 --duration 4s", metrics.PublishAck, ""},
+		"bench":       {container{user: nobody}, "bench --probe fsync,cluster --rounds 1 --duration 6s", metrics.PublishAck, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := strings.Fields(test.args)

@@ -149,15 +149,15 @@ func swap(scratch, victim string) error {
 // After a swap the run keeps writing to the directory that it created, and removes that one.
 func testScratchDirectorySwapped(t *testing.T) {
 	for probe, flags := range map[string][]string{
-		"vote-write":       {"--concurrency", "8"},
-		"write-full-state": {"--concurrency", "2"},
-		"cluster":          {"--profile", writeProfile(t, raftGroup), "--stored", "4MiB"},
+		"vote-write":       {"--concurrency", "8", "--duration", "4s"},
+		"write-full-state": {"--concurrency", "2", "--duration", "4s"},
+		"cluster":          {"--profile", writeProfile(t, raftGroup), "--stored", "4MiB", "--duration", "9s"},
 	} {
 		t.Run("swapped during "+probe, func(t *testing.T) {
 			t.Parallel()
 			dir, victim := clitest.NewVolume(t), filepath.Join(t.TempDir(), "victim")
 			must(t, os.WriteFile(victim, []byte("original"), 0o600))
-			run := start(t, "bench", dir, append(flags, "--probe", probe, "--rounds", "2", "--duration", "5500ms")...)
+			run := start(t, "bench", dir, append(flags, "--probe", probe, "--rounds", "2")...)
 			waitForFile(t, dir, "storebench-*", "round-*", "*")
 			must(t, swap(waitForFile(t, dir, "storebench-*"), victim))
 			run.wait()
