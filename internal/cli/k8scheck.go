@@ -92,7 +92,7 @@ func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
 	f.history.addTo(cmd)
 	f.out.addTo(cmd, render.ComparisonFormats)
 	f.out.addFailOn(cmd)
-	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print no progress")
+	flags.BoolVarP(&f.out.quiet, "quiet", "q", false, "print only the result, and no tables or progress")
 }
 
 // abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not delete.
@@ -258,6 +258,12 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 		return errors.Join(err, check.CleanupErr())
 	}
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), render.Comparison{Comparison: comparison})
+	if f.out.quiet { // the result alone does not name what remains in the cluster
+		printRetainedVolumes(check)
+		if err := check.CleanupErr(); err != nil {
+			fmt.Fprintln(os.Stderr, "storebench:", escape.Terminal(errorText(err)))
+		}
+	}
 	if f.history.dir != "" { // a gate whose history does not grow would stop working unnoticed
 		writeErr = errors.Join(writeErr, check.SaveErr())
 	}
@@ -267,8 +273,8 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 	return finalError(writeErr, statusExitError(*comparison.Status, f.out.failOn))
 }
 
-// printRetainedVolumes prints the hints about volumes that remain in the cluster, for when there is no report
-// to list them.
+// printRetainedVolumes prints the hints about volumes that remain in the cluster, for when no report
+// lists them.
 func printRetainedVolumes(check *k8s.Check) {
 	for _, hint := range check.RetainedVolumes() {
 		fmt.Fprintf(os.Stderr, "%s: %s\n", escape.Terminal(hint.Purpose), escape.Terminal(hint.Command))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"storebench/profiles/workload"
 	"storebench/results"
 )
 
@@ -25,6 +26,8 @@ type VolumeTrend struct {
 	Name string `json:"name"`
 	// Runs has at least one run, the oldest first. Each has a Gate, but no Settings.
 	Runs []Entry `json:"runs"`
+	// Workload is that of the latest run.
+	Workload workload.Workload `json:"-"`
 }
 
 // NewTrend evaluates the runs, and returns their trend.
@@ -37,7 +40,10 @@ func NewTrend(sources []Source, tool results.Tool) *Trend {
 		for i := range runs {
 			runs[i].Settings = nil
 		}
-		t.Volumes = append(t.Volumes, VolumeTrend{Name: runs[0].Volume, Runs: runs})
+		v := VolumeTrend{Name: runs[0].Volume, Runs: runs}
+		latest := slices.IndexFunc(sources, func(s Source) bool { return s.Run.ID == v.Latest().ID })
+		v.Workload = sources[latest].Run.Workload
+		t.Volumes = append(t.Volumes, v)
 	}
 	slices.SortFunc(t.Volumes, func(a, b VolumeTrend) int { return cmp.Compare(a.Name, b.Name) })
 	return t

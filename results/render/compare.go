@@ -91,10 +91,14 @@ func (c Comparison) page() page.Page {
 	return p
 }
 
-// scopeLines returns what a comparison compared, and the thresholds that a ranking could not decide.
+// scopeLines returns what a comparison compared. For a ranking, it adds the candidates that did not pass, and the
+// thresholds that could not be decided.
 func (c Comparison) scopeLines() (lines page.Lines) {
-	var names, undecided []string
+	var names, problems, undecided []string
 	for _, candidate := range c.Candidates {
+		if !candidate.HasResult() || *candidate.Verdict != results.Pass {
+			problems = append(problems, withDetail(candidate.Name, formatVerdict(candidate)))
+		}
 		names = append(names, withDetail(candidate.Name, units.Plural(len(candidate.Runs), "run")))
 		ids := undecidedThresholds(evaluate.Verdict{Findings: candidate.Findings})
 		if ids != "" && !candidate.Fails() {
@@ -110,6 +114,7 @@ func (c Comparison) scopeLines() (lines page.Lines) {
 	default:
 		lines.Add("Compared", page.JoinNames(names)+" with the thresholds, not with a baseline.")
 	}
+	lines.Add("Problems", withPeriod(strings.Join(problems, ", ")))
 	lines.Add("Undecided", withPeriod(strings.Join(undecided, "; ")))
 	return lines
 }

@@ -131,11 +131,7 @@ func TestTrend(t *testing.T) {
 	}
 	historyOf(runs[0]).Apply(runs[2], nil)
 	historyOf(runs[0]).Apply(runs[3], runs[2])
-	var sources []compare.Source
-	for _, run := range runs {
-		sources = append(sources, compare.NewSource(run, ""))
-	}
-	trend := Trend{compare.NewTrend(sources, results.Tool{})}
+	trend := trendOf(runs...)
 	for _, format := range []string{"json", "markdown", "text"} {
 		checkText(t, "trend"+extensions[format], output(t, trend, format))
 	}
@@ -145,17 +141,53 @@ func TestTrend(t *testing.T) {
 		t.Error("the page does not escape a name")
 	}
 
+	checkOneOpenChart(t, trend, "<b>io2: Headroom, as a multiple of the workload")
+
 	var got []string
 	for _, c := range trendCharts(trend.Volumes[1]) {
 		labeled := slices.DeleteFunc(slices.Clone(c.Dots), func(dot mark) bool { return dot.Label == "" })
 		got = append(got, fmt.Sprint(c.title, ": ", len(c.Series[0].X), len(c.Dots), len(labeled), len(c.Events)))
 	}
 	want := []string{
-		"Headroom, as a multiple of the workload: 5 2 2 1", "Capacity headroom: the same without tail latencies: 5 2 2 1",
+		"Headroom, as a multiple of the workload: 5 2 2 1", "Capacity headroom, which ignores tail latencies: 5 2 2 1",
 		"fsync latency: 5 2 0 1", "IOPS: 5 2 0 1", "Throughput: 5 4 0 1",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the charts have these points, dots, labels and new baselines: %q, want %q", got, want)
+	}
+}
+
+// trendOf returns the trend of runs.
+func trendOf(runs ...*results.Run) Trend {
+	var sources []compare.Source
+	for _, run := range runs {
+		sources = append(sources, compare.NewSource(run, ""))
+	}
+	return Trend{compare.NewTrend(sources, results.Tool{})}
+}
+
+func TestTrendTableFits80Columns(t *testing.T) {
+	trend := trendOf(night(t, "gp3", 0, 1), night(t, "gp3", 1, 1))
+	trend.Volumes[0].Runs[1].Verdict = results.Inconclusive
+	if text := output(t, trend, "text"); strings.Count(text, "date (UTC)") != 1 {
+		t.Errorf("the table is split:\n%s", text)
+	}
+}
+
+func TestAnswersOfManyVolumesFitOneScreen(t *testing.T) {
+	const volumes, screenLines = 12, 23
+	var runs []*results.Run
+	var groups []compare.Group
+	for i := range volumes {
+		class := fmt.Sprint("premium-ssd-", i)
+		runs = append(runs, night(t, class, 0, 1), night(t, class, 1, 0.5))
+		groups = append(groups, group(class, complete(warnRun(t))))
+	}
+	for _, r := range []Report{trendOf(runs...), newComparison(t, compare.Options{}, groups...)} {
+		answer := quietOutput(t, r)
+		if strings.Count(answer, "\n") > screenLines || !strings.HasSuffix(output(t, r, "text"), answer) {
+			t.Errorf("the answer is not on the last screen:\n%s", answer)
+		}
 	}
 }
 

@@ -25,34 +25,103 @@ func (t Trend) Write(w io.Writer, format string, o Options) error {
 	return writePage(w, format, o, t.page)
 }
 
-// page lays out the state of each volume, followed by its charts and its runs.
+// page lays out the answer with its chart, the runs and charts of each volume, and the outcome of each latest run.
 func (t Trend) page(figures *chartSet) page.Page {
-	p := page.Page{Command: "compare", Answer: page.Lines{{Name: "Trend", Value: t.conclusion()}}}
+	p := page.Page{Command: "compare", Answer: t.answer(), Scope: t.header()}
+	if figures.enabled() {
+		p.Lead = figures.add(t.leadCharts()...)
+	}
+	latest := page.Part{Title: "Latest runs"}
+	var histories []page.Part
 	for _, v := range t.Volumes {
-		p.Answer.Add("", v.Name+": "+describeLatest(v))
+		latest.Lines.Add("", v.Name+": "+describeLatest(v))
 		runs := trendTable(v)
 		if figures.enabled() {
-			p.Parts = append(p.Parts, page.Part{Title: v.Name, Figure: figures.add(trendCharts(v)...)})
+			charts := page.Part{Title: "Charts of " + v.Name, Figure: figures.add(trendCharts(v)...), Folded: true}
+			histories = append(histories, charts)
 			runs.Folded = true
 		}
-		p.Parts = append(p.Parts, runs)
+		histories = append(histories, runs)
 	}
-	p.Parts = append(p.Parts, page.BulletList("Warnings", unreadableWarning(t.Unreadable)))
+	p.Parts = append(histories, latest, page.BulletList("Warnings", unreadableWarning(t.Unreadable)))
 	return p
 }
 
-// conclusion counts the runs, and names every volume that has not recovered from a regression.
-func (t Trend) conclusion() string {
-	runs := 0
-	var regressed []string
+// answer names every volume that has not recovered from a regression, and every other one whose latest run was not
+// compared. It then lists the volumes by their latest verdict.
+func (t Trend) answer() (lines page.Lines) {
+	var regressed, possiblyRegressed, notCompared, unchanged []string
 	for _, v := range t.Volumes {
-		runs += len(v.Runs)
-		if first, found := v.RegressedSince(); found {
-			regressed = append(regressed, v.Name+" since "+formatDate(first.Started))
+		first, found := v.RegressedSince()
+		since := v.Name + " since " + formatDate(first.Started)
+		g := gate{v.Latest().Gate}
+		switch {
+		case found && g.Status == results.Fail:
+			regressed = append(regressed, since)
+		case found:
+			possiblyRegressed = append(possiblyRegressed, since)
+		case v.Latest().Regressed(): // CPU contention may explain it
+			possiblyRegressed = append(possiblyRegressed, v.Name)
+		case !g.hasBaseline() || !g.hasCompared():
+			notCompared = append(notCompared, v.Name)
+		default:
+			unchanged = append(unchanged, v.Name)
 		}
 	}
-	text := units.Plural(runs, "run") + " of " + units.Plural(len(t.Volumes), "volume") + "."
-	return text + withPrefix(" Regressed: ", withPeriod(strings.Join(regressed, ", ")))
+	sentences := []string{
+		withPrefix("Regression in ", strings.Join(regressed, ", ")),
+		withPrefix("Possible regression in ", strings.Join(possiblyRegressed, ", ")),
+		withPrefix("No regression in ", strings.Join(unchanged, ", ")),
+		withPrefix("No comparison for the latest run of ", strings.Join(notCompared, ", ")),
+	}
+	lines.Add("Trend", strings.Join(unique(sentences), ". ")+".")
+
+	var verdicts []string
+	latestVerdict := func(v compare.VolumeTrend) results.Status { return v.Latest().Verdict }
+	for _, same := range results.GroupBy(t.Volumes, latestVerdict) {
+		var names []string
+		for _, v := range same {
+			names = append(names, v.Name)
+		}
+		verdicts = append(verdicts, statusLabel(same[0].Latest().Verdict)+" for "+page.JoinNames(names))
+	}
+	lines.Add("Latest", withPeriod(strings.Join(verdicts, "; ")))
+	return lines
+}
+
+// header returns the workload of the latest runs, and the size of the history.
+func (t Trend) header() (lines page.Lines) {
+	runs := 0
+	for i, v := range t.Volumes {
+		runs += len(v.Runs)
+		if i == 0 {
+			lines = workloadLines(v.Workload)
+		} else if !slices.Equal(lines, workloadLines(v.Workload)) {
+			lines = page.Lines{{Name: "Workload", Value: "differs between the volumes"}}
+		}
+	}
+	lines.Add("History", units.Plural(runs, "run")+" of "+units.Plural(len(t.Volumes), "volume"))
+	return lines
+}
+
+// leadCharts returns the chart of the headline, if there is one: that of the first metric that regressed, or else the
+// first chart of the first volume.
+func (t Trend) leadCharts() []*chart {
+	var first []*chart
+	for _, v := range t.Volumes {
+		_, regressed := v.RegressedSince()
+		for _, c := range trendCharts(v) {
+			c.title = v.Name + ": " + c.title
+			if regressed && slices.ContainsFunc(c.Dots, func(dot mark) bool { return dot.Label != "" }) {
+				c.note = regressionLegend
+				return []*chart{c}
+			}
+			if first == nil {
+				first = []*chart{c}
+			}
+		}
+	}
+	return first
 }
 
 // describeLatest returns the outcome of a volume's latest run.
@@ -77,7 +146,7 @@ type trendMetric struct {
 // trendMetrics are the metrics that a trend shows, if a volume has them. The last is that of a running cluster.
 var trendMetrics = []trendMetric{
 	{results.HeadroomID, "headroom", "headroom", "Headroom, as a multiple of the workload"},
-	{results.CapacityHeadroomID, "", "capacity headroom", "Capacity headroom: the same without tail latencies"},
+	{results.CapacityHeadroomID, "", "capacity headroom", "Capacity headroom, which ignores tail latencies"},
 	{"fsync.p50", "fsync", "fsync p50", "fsync latency"},
 	{"write_iops", "IOPS", "write IOPS", "IOPS"},
 	{"write_throughput", "write", "write", "Throughput"},
@@ -104,7 +173,7 @@ func trendTable(v compare.VolumeTrend) page.Part {
 	}
 	p.Columns = append(p.Columns, "note")
 	for _, e := range v.Runs {
-		row := []string{formatMinute(e.Started), statusLabel(e.Verdict)}
+		row := []string{formatDate(e.Started), statusLabel(e.Verdict)}
 		if v.WasRepeated(e) {
 			row[1] = "repeated"
 		}
@@ -151,12 +220,14 @@ func trendCharts(v compare.VolumeTrend) (charts []*chart) {
 		}
 		charts = append(charts, c)
 	}
-	if len(charts) > 0 {
-		charts[0].note = "A large dot marks a regression: red if a second run confirmed it, and purple if not. " +
-			"It has a label in the chart of the metric that regressed."
+	if len(charts) > 0 && len(charts[0].Dots) > 0 {
+		charts[0].note = regressionLegend
 	}
 	return charts
 }
+
+const regressionLegend = "A large dot marks a regression: red if a second run confirmed it, and purple if not. " +
+	"It has a label in the chart of the metric that regressed."
 
 // addTrend adds the line of a metric, with a dot for each run that regressed.
 func (c *chart) addTrend(v compare.VolumeTrend, m trendMetric, color string) {

@@ -203,7 +203,8 @@ func TestWorkflow(t *testing.T) {
 	w.cache = ""                 // the artifact replaces it
 	regressed := w.run("")
 	expect("two regressed classes", regressed, both, nil, "Regression in premium (headroom -", ", gp3 (headroom -")
-	if !strings.Contains(regressed.trend, "9 runs of 2 volumes. Regressed: gp3 since 2027-01-01, premium since") {
+	namesBoth := strings.Contains(regressed.trend, "Regression in gp3 since 2027-01-01, premium since")
+	if !namesBoth || !strings.Contains(regressed.trend, "9 runs of 2 volumes") {
 		t.Errorf("the trend lacks runs, or their regressions")
 	}
 
