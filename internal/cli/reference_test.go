@@ -28,6 +28,8 @@ func TestReferenceIsCurrent(t *testing.T) {
 	doc.addMetrics()
 	doc.addThresholds(t)
 	doc.addMountRules()
+	doc.WriteString(fileText(t, "testdata/reference/benchmark.md"))
+	doc.WriteString(fileText(t, "testdata/reference/ci.md"))
 	checkGenerated(t, "docs/reference.md", doc.String())
 }
 
