@@ -179,7 +179,7 @@ func TestAnswersOfManyVolumesFitOneScreen(t *testing.T) {
 	var runs []*results.Run
 	var groups []compare.Group
 	for i := range volumes {
-		class := fmt.Sprint("premium-ssd-", i)
+		class := fmt.Sprintf("%c-premium-ssd", 'a'+i) // the first letter sets the ID of a run
 		runs = append(runs, night(t, class, 0, 1), night(t, class, 1, 0.5))
 		groups = append(groups, group(class, complete(warnRun(t))))
 	}
