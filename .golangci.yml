@@ -5,8 +5,19 @@ run:
 
 linters:
   default: none
-  enable: [depguard, forbidigo, gocritic, govet, ineffassign, staticcheck, unused]
+  enable: [depguard, errcheck, forbidigo, gocritic, govet, ineffassign, staticcheck, unused]
   settings:
+    errcheck:
+      exclude-functions:
+        # Help, progress and status lines have nowhere to report a failed write. A report checks its one write.
+        - fmt.Fprint(io.Writer)
+        - fmt.Fprintf(io.Writer)
+        - fmt.Fprintln(io.Writer)
+        # A printer is a strings.Builder.
+        - fmt.Fprintf(*storebench/internal/page.printer)
+        - fmt.Fprintln(*storebench/internal/page.printer)
+        # Release closes the handles of a directory.
+        - (*storebench/internal/sys/volume.Scratch).Release
     gocritic:
       disable-all: true
       enabled-checks: [ruleguard]
@@ -123,6 +134,9 @@ linters:
   exclusions:
     rules:
       - { linters: [forbidigo], path: '_test\.go$|^cmd/|^internal/(cli|testutil|tools/validate)/' }
+      # A deferred Close is only for connections, directories and files that the function does not write.
+      - { linters: [errcheck], source: '^\s*defer \S+\.Close\(' }
+      - { linters: [errcheck], path: '_test\.go$|^internal/testutil/', text: '(\.Close|fmt\.Fprint\w*)`' }
 
 formatters:
   enable: [gofmt]

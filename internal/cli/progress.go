@@ -154,7 +154,7 @@ func (v *progressView) printProgress(state progressState) {
 
 func (v *progressView) println(line string) {
 	v.lines++
-	fmt.Fprintln(v.out, line)
+	_, _ = fmt.Fprintln(v.out, line)
 }
 
 // draw keeps the progress line current, below any notes, and erases it when the view ends.
@@ -173,7 +173,7 @@ func (v *progressView) draw() {
 			line = state.line(v.width())
 		}
 		if line != shown || notes != nil || ended {
-			fmt.Fprint(v.out, erase, strings.Join(append(notes, line), "\n"))
+			_, _ = fmt.Fprint(v.out, erase, strings.Join(append(notes, line), "\n"))
 			shown = line
 		}
 	}

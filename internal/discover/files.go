@@ -199,7 +199,7 @@ func (f *files) readLocation(location string, stdin io.Reader) error {
 	if err != nil {
 		return withoutOperation(err)
 	}
-	defer func() { _ = r.Close() }() // only read
+	defer r.Close()
 	if info, err := r.Stat(); err == nil && info.IsDir() {
 		return f.readDirectory(location)
 	}

@@ -47,7 +47,7 @@ func serveTask(handle handler, stdin io.Reader, stdout io.Writer) error {
 	if err != nil && !errors.As(err, &end.Err) {
 		end.Err = &Error{Text: err.Error()}
 	}
-	out.writeFrame(end, nil)
+	out.sendFrame(end)
 	return nil // the parent reports the error
 }
 
@@ -64,15 +64,15 @@ func newEncoder(w io.Writer) *encoder { return &encoder{w: w} }
 func (e *encoder) Send(event any) {
 	text, err := json.Marshal(event)
 	if err != nil {
-		e.writeFrame(frame{Err: &Error{Text: fmt.Sprintf("encode %T: %v", event, err)}}, nil)
+		e.Fail(&Error{Text: fmt.Sprintf("encode %T: %v", event, err)})
 		return
 	}
-	e.writeFrame(frame{Event: text}, nil)
+	e.sendFrame(frame{Event: text})
 }
 
 // Fail reports the failure of the task immediately. The worker may go on to clean up; its last
 // message has the outcome of that.
-func (e *encoder) Fail(err *Error) { _ = e.writeFrame(frame{Err: err}, nil) }
+func (e *encoder) Fail(err *Error) { e.sendFrame(frame{Err: err}) }
 
 // Write sends raw bytes, which the parent receives as Message.Data.
 func (e *encoder) Write(data []byte) (int, error) {
@@ -81,6 +81,9 @@ func (e *encoder) Write(data []byte) (int, error) {
 	}
 	return len(data), e.writeFrame(frame{Data: len(data)}, data)
 }
+
+// sendFrame writes a frame without data. A write fails only if the parent is gone, so nobody is left to inform.
+func (e *encoder) sendFrame(f frame) { _ = e.writeFrame(f, nil) }
 
 func (e *encoder) writeFrame(f frame, data []byte) error {
 	head, err := json.Marshal(f)

@@ -63,7 +63,7 @@ func (n neighbor) publishDuring(t *testing.T, f func()) {
 	t.Helper()
 	elections, err := n.js.Conn().SubscribeSync("$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.ORDERS")
 	must(t, err)
-	defer elections.Unsubscribe()
+	defer func() { _ = elections.Unsubscribe() }()
 	before, err := n.stream.Info(t.Context())
 	must(t, err)
 	var published uint64
