@@ -53,6 +53,7 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 // Loosened returns the IDs of the statistics, such as fsync.p99, for which thresholds accept a value
 // that the default profile would warn about or fail, given workload w.
 func Loosened(thresholds []Threshold, w workload.Workload) []string {
+	thresholds = slices.DeleteFunc(slices.Clone(thresholds), func(t Threshold) bool { return !t.When.Holds(w) })
 	var ids []string
 	for _, builtin := range defaultThresholds() {
 		sameStatistic := func(t Threshold) bool { return t.ID() == builtin.ID() }

@@ -132,6 +132,32 @@ func TestOverrideKeepsStricterWarning(t *testing.T) {
 	}
 }
 
+// A threshold that does not apply to the workload neither loosens a built-in one, nor enforces it.
+func TestLoosenedFollowsConditions(t *testing.T) {
+	threshold := func(text string, when profiles.Condition) profiles.Threshold {
+		th := mustParse(t, text)
+		th.When = when
+		return th
+	}
+	loose := threshold("io_stall.max < 1h", "")
+	looseWithGets := threshold("io_stall.max < 1h", profiles.WhenGets)
+	strictWithGets := threshold("io_stall.max < 1ms", profiles.WhenGets)
+	for name, tt := range map[string]struct {
+		thresholds []profiles.Threshold
+		getRate    float64
+		want       []string
+	}{
+		"the strict one applies":        {[]profiles.Threshold{loose, strictWithGets}, 1, nil},
+		"the strict one does not apply": {[]profiles.Threshold{loose, strictWithGets}, 0, []string{"io_stall.max"}},
+		"the loose one does not apply":  {[]profiles.Threshold{looseWithGets}, 0, nil},
+	} {
+		w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Rate: 1, GetRate: tt.getRate}}}
+		if got := profiles.Loosened(tt.thresholds, w); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
 // A copy of a built-in threshold is not the user's.
 func TestCustomThresholdsOfProfile(t *testing.T) {
 	const text = "{name: own, extends: raft, thresholds: [{fail: backlog < 250ms, why: a}, {fail: fsync.max < 1s, why: b}]}"
