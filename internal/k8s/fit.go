@@ -29,6 +29,9 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 		purpose := "this check"
 		if stored > scratch {
 			purpose = "a store of " + workload.Sum(w, workload.StreamGroup.Allocation).Human()
+			if w.ReservesMoreThanStored() {
+				purpose += ", including what max_bytes reserves"
+			}
 		}
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))

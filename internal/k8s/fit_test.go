@@ -21,6 +21,8 @@ func TestCheckFitAgreesWithRequirements(t *testing.T) {
 			Consumers: []workload.ConsumerGroup{{Count: 2 * count}},
 		}
 	}
+	reserving := group("a", 4, 1000, 1<<10, 1e9)
+	reserving.Config.MaxBytes = 100e9
 	for name, groups := range map[string][]workload.StreamGroup{
 		"small":          {group("a", 1, 10, 100, 0)},
 		"busy":           {group("a", 20, 50_000, 2<<10, 0)},
@@ -28,6 +30,7 @@ func TestCheckFitAgreesWithRequirements(t *testing.T) {
 		"large messages": {group("a", 4, 5, workload.MaxMessageSize, 0)},
 		"small store":    {group("a", 4, 1000, 1<<10, 3e9)},
 		"large store":    {group("a", 4, 1000, 1<<10, 2e12)},
+		"max_bytes":      {reserving},
 		"several groups": {group("a", 1, 5000, 512, 100e9), group("b", 50, 100, 8<<10, 30e9), group("c", 9, 0, 100, 0)},
 	} {
 		for _, reserve := range []runner.Reserve{{Fraction: 0.05}, {Bytes: 10 << 30}} {

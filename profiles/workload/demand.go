@@ -65,11 +65,8 @@ const (
 	newFileBytes = 12 << 10
 )
 
-// Approximate block sizes in bytes. Server.BlockSize has the exact size for a stream group.
-const (
-	largeBlock   = 8_000_000 // the largest block of a stream with limits retention
-	typicalBlock = 4 << 20   // what any stream may have to load, even without cold reads
-)
+// typicalBlock is the bytes that any stream may have to load, even without cold reads.
+const typicalBlock = mediumBlock
 
 // A snapshot deletes the Raft log of a stream when any of these is reached (monitorStream in
 // jetstream_cluster.go).
@@ -175,7 +172,7 @@ func (w Workload) largestBlockLoad() float64 {
 // readsColdBlocks reports whether the streams of g load blocks from the volume.
 func (g StreamGroup) readsColdBlocks() bool { return g.ColdReadThroughput() > 0 || g.HasRandomReads() }
 
-// coldBlockBytes returns the size of a block that a stream of g loads.
+// coldBlockBytes returns an upper bound on the size of a block that a stream of g loads.
 func (g StreamGroup) coldBlockBytes() float64 {
 	groupSize := cmp.Or(g.StoreSize(), largestSize) // 0 is unknown
 	return min(largeBlock, float64(groupSize)/float64(g.Count))

@@ -160,13 +160,12 @@ func (g StreamGroup) Reserved() units.Size {
 	return cappedSize(float64(g.Count) * float64(g.Config.MaxBytes))
 }
 
-// Allocation returns the bytes of the volume to plan for g: the larger of StoreSize and Reserved. If Stored
-// is set, it overrides max_bytes, and Reserved does not count.
-func (g StreamGroup) Allocation() units.Size {
-	if g.Stored > 0 {
-		return g.StoreSize()
-	}
-	return max(g.StoreSize(), g.Reserved())
+// Allocation returns the bytes of the volume to plan for g: the larger of StoreSize and Reserved.
+func (g StreamGroup) Allocation() units.Size { return max(g.StoreSize(), g.Reserved()) }
+
+// ReservesMoreThanStored reports whether max_bytes raises the Allocation of any group.
+func (w Workload) ReservesMoreThanStored() bool {
+	return Sum(w, StreamGroup.Allocation) > w.StoreSize()
 }
 
 // LimitSize returns the FullSize that g has without Stored.
@@ -191,6 +190,15 @@ func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 	return bytes
 }
 
+// The block sizes of nats-server, in bytes (filestore.go). An estimate that uses largeBlock for every stream is an
+// upper bound; Server.BlockSize has the exact size.
+const (
+	smallestBlock  = 32_000  // FileStoreMinBlkSize
+	encryptedBlock = 2 << 20 // maximumEncryptedBlockSize
+	mediumBlock    = 4 << 20 // defaultMediumBlockSize
+	largeBlock     = 8 << 20 // defaultLargeBlockSize
+)
+
 // BlockSize returns the block size in bytes that the server chooses for the streams of g
 // (autoTuneFileStorageBlockSize in nats-server's stream.go, and dynBlkSize in filestore.go).
 //
@@ -198,13 +206,7 @@ func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 // size: large if the quarter holds a large block, medium if it holds at least the smallest block, and
 // otherwise the smallest. The block size of any other stream depends on its kind and on encryption.
 func (s Server) BlockSize(g StreamGroup) int64 {
-	const (
-		smallest   = 32_000  // FileStoreMinBlkSize
-		encrypted  = 2 << 20 // maximumEncryptedBlockSize
-		medium     = 4 << 20 // defaultMediumBlockSize
-		large      = 8 << 20 // defaultLargeBlockSize
-		maxPayload = 1 << 20 // the default max_payload
-	)
+	const maxPayload = 1 << 20 // the default max_payload
 	estimatedSize := float64(g.Config.MaxBytes)
 	if estimatedSize == 0 {
 		estimatedSize = float64(g.Config.MaxMsgs) * maxPayload
@@ -213,21 +215,21 @@ func (s Server) BlockSize(g StreamGroup) int64 {
 	if hasSizeLimit {
 		quarter := estimatedSize / 4
 		switch {
-		case quarter >= large:
-			return large
-		case quarter >= smallest:
-			return medium
+		case quarter >= largeBlock:
+			return largeBlock
+		case quarter >= smallestBlock:
+			return mediumBlock
 		}
-		return smallest
+		return smallestBlock
 	}
 
 	switch {
 	case g.Config.MaxMsgsPerSubject > 0: // even if it is out of reach
-		return medium
+		return mediumBlock
 	case s.Encrypted():
-		return encrypted
+		return encryptedBlock
 	case g.Config.RemovesOnAck():
-		return medium
+		return mediumBlock
 	}
-	return large
+	return largeBlock
 }

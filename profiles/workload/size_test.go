@@ -52,8 +52,27 @@ func TestStoreSize(t *testing.T) {
 		d := Workload{Streams: []StreamGroup{tt.group}}.Demand()
 		got := tt.group.StoreSize()
 		if got < tt.low || got > tt.high || d.RecoveryReads != float64(got) || d.Space*StoreShare < float64(got) ||
-			tt.group.Stored == 0 && d.Space*StoreShare < float64(tt.group.Reserved()) {
+			d.Space*StoreShare < float64(tt.group.Reserved()) {
 			t.Errorf("%s: %v, with %+v; want %v to %v", name, got.Human(), d, tt.low.Human(), tt.high.Human())
+		}
+	}
+}
+
+// Demand never assumes a smaller block than the server chooses.
+func TestDemandCoversBlockSize(t *testing.T) {
+	for name, config := range map[string]StreamConfig{
+		"max_age":   {MaxAge: 60 * minute},
+		"max_bytes": {MaxBytes: 1 << 30},
+		"KV bucket": {MaxMsgsPerSubject: 1},
+	} {
+		g := StreamGroup{Count: 2, Rate: 10, Size: 1 << 10, Keys: 100_000, Config: config}
+		w := Workload{Streams: []StreamGroup{g}}
+		block := w.Server.BlockSize(g)
+		if got, want := w.Demand().StartupReads, g.WindowBytes(block); got < want {
+			t.Errorf("%s: a start reads %v bytes, want at least %v", name, got, want)
+		}
+		if got := g.coldBlockBytes(); got < float64(block) {
+			t.Errorf("%s: a cold block has %v bytes, want at least %v", name, got, block)
 		}
 	}
 }

@@ -417,18 +417,10 @@ func (s sizing) size() Requirement {
 	if !s.hasBoundedStream() {
 		return Requirement{}
 	}
-	// Add back the max_bytes of the groups that set Stored. VolumeSize ignores those bytes so that a check can
-	// run on a smaller volume, but a server could not create the streams there.
-	allocated := workload.Sum(s.workload, func(g workload.StreamGroup) units.Size {
-		return max(g.StoreSize(), g.Reserved())
-	})
-	overridden := allocated - workload.Sum(s.workload, workload.StreamGroup.Allocation)
-	forOverridden := float64(overridden) / workload.StoreShare / (1 - FileSystemShare)
-	bytes := VolumeSize(s.workload) + forOverridden
-
+	allocated := workload.Sum(s.workload, workload.StreamGroup.Allocation)
+	bytes := VolumeSize(s.workload)
 	need := Need{Purpose: ForStore, Demand: float64(allocated), Required: max(1, math.Ceil(bytes/gib)) * gib}
-	reservesMoreThanStored := allocated > s.workload.StoreSize()
-	if reservesMoreThanStored {
+	if s.workload.ReservesMoreThanStored() {
 		need.Purpose = ForReservation
 	}
 	return strictest(need)

@@ -3,7 +3,6 @@ package evaluate
 import (
 	"strings"
 
-	"storebench/internal/units"
 	"storebench/profiles/workload"
 	"storebench/results"
 )
@@ -43,15 +42,7 @@ func freeSpace(run *results.Run) []Finding {
 // the configuration, so the volume does not fail. The Value of a finding is the limit, and Bound is the bytes that the
 // streams need.
 func storageLimits(run *results.Run) (findings []Finding) {
-	w := run.Workload
-	needed, available := Space(run)
-	usesDefault := w.Server.MaxFileStore == 0 && !run.ChecksCluster()
-	if usesDefault && needed <= available {
-		// The default is a share of the free space. The stored data fits into that share, but the max_bytes
-		// of the streams may reserve more.
-		w.Server.MaxFileStore = units.Size(workload.StoreShare * available)
-	}
-	for _, use := range w.OutgrownLimits() {
+	for _, use := range run.Workload.OutgrownLimits() {
 		f := Finding{
 			Rule: RuleStorageLimit, Outcome: Warned,
 			Value: new(float64(use.Limit)), Bound: float64(use.Required()), Storage: &use,

@@ -42,7 +42,7 @@ func TestPlanHeadline(t *testing.T) {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "For 1,250 msg/s, get a volume with more IOPS (at least 739 IOPS and 26.1 MB/s).",
+		{recommended + limit + "For 1,250 msg/s, get a volume with more IOPS (at least 741 IOPS and 26.2 MB/s).",
 			func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
 			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
@@ -61,7 +61,7 @@ func TestPlanHeadline(t *testing.T) {
 			func(p *results.Plan) { p.Check.Incidents = []results.Incident{{Kind: results.Interrupted}} }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
-		{recommended + limit + "For 1,200 msg/s, get a volume with at least 891 IOPS and 203 MB/s.",
+		{recommended + limit + "For 1,200 msg/s, get a volume with at least 928 IOPS and 212 MB/s.",
 			func(p *results.Plan) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900

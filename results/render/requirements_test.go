@@ -78,5 +78,5 @@ func TestCheckWarnsOfFileStoreLimit(t *testing.T) {
 	run.Workload.Streams[0].Stored = 1 << 30
 	checkContains(t, text(), "PASS")
 	run.Workload.Streams[0].Config.MaxBytes = 3 << 40
-	checkContains(t, text(), "WARN", "refuses to create a stream", "a volume with 16.0 TiB free")
+	checkContains(t, text(), "FAIL", "a server reserves max_bytes", "a volume with 16.0 TiB free, or lower max_bytes")
 }

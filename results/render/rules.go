@@ -81,6 +81,10 @@ func (d *description) describeSpace(run *results.Run) {
 		d.impact = "the volume fills up, unless max_file_store makes JetStream reject messages first"
 	}
 	d.fix = "use a volume with " + required + " free"
+	if run.Workload.ReservesMoreThanStored() {
+		d.reasons[0] += ", because a server reserves max_bytes however little is stored"
+		d.fix += ", or lower max_bytes"
+	}
 	fitsIfEmptied := d.Bound <= float64(run.Volume.SizeBytes)
 	if fitsIfEmptied {
 		d.title = "The volume has too little free space"

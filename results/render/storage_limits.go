@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"storebench/internal/page"
-	"storebench/internal/units"
 	"storebench/profiles/workload"
 )
 
@@ -45,16 +44,11 @@ func StorageWarning(w workload.Workload) string {
 	return strings.Join(sentences, " ")
 }
 
-// describeStorageLimit describes a limit that the streams of w outgrow, which may be the default max_file_store.
+// describeStorageLimit describes a limit that the streams of w outgrow.
 func describeStorageLimit(w workload.Workload, use workload.StorageUse) (reason, impact, fix string) {
 	// In nats.conf, GB is 2^30 bytes.
 	fix = fmt.Sprintf("raise %s to at least %.0fGB, or lower the streams' limits",
 		limitName(use), math.Ceil(float64(use.Required())/(1<<30)))
-	limitIsDefault := use.Account == nil && w.Server.MaxFileStore == 0
-	if limitIsDefault {
-		free := units.Size(float64(use.Required()) / workload.StoreShare)
-		fix = "lower max_bytes, or use a volume with " + free.Human() + " free: by default, max_file_store is 75% of that"
-	}
 	comparison := fmt.Sprintf(", and %s is %s", limitName(use), use.Limit.Human())
 	if use.Account != nil && w.Replicated() {
 		comparison = ", counting every replica" + comparison

@@ -54,7 +54,7 @@ Result: 400 ms, measured for 1 s
 Reason: above the threshold
 Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms; 4,000 write IOPS at 16 MB/s
 Impact: Queues grow until publishers time out.
-Fix: use a volume with at least 822 IOPS and 209 MB/s, or lower the message rate or size
+Fix: use a volume with more throughput (at least 859 IOPS and 218 MB/s), or lower the message rate or size
 ]]></failure>
 		</testcase>
 		<testcase name="workload backlog, sustained (sessions)" classname="storebench.small.workload" time="1.000">
@@ -70,7 +70,7 @@ Result: 450 ms, measured for 1 s
 Reason: above the threshold
 Cause: device: nvme1n1 was at 98% utilization; mean device flush latency 30.0 ms; mean device write latency 2.00 ms
 Impact: Acks are slow.
-Fix: use a volume with at least 822 IOPS and 209 MB/s, or lower the message rate or size
+Fix: use a volume with more throughput (at least 859 IOPS and 218 MB/s), or lower the message rate or size
 ]]></system-out>
 		</testcase>
 		<testcase name="block write, p99 (sessions) (warn level)" classname="storebench.small.workload" time="1.000">
