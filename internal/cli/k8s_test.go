@@ -98,6 +98,8 @@ func TestManifestMemory(t *testing.T) {
 func TestManifestInvalidCheckFlags(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
+		"--stored 1GB --stream-config max_bytes=9GB": "including what max_bytes reserves",
+
 		"--duraton 20s":             "unknown flag: --duraton",
 		"--probe fsinc":             "fsinc",
 		"--threshold fsync.p99":     "fsync.p99",
