@@ -63,10 +63,13 @@ var thresholdSyntax = regexp.MustCompile(`^\s*([a-z]\w*)(?:\.([\w.]+))?\s*([<>=!
 // ParseThreshold parses METRIC[.STAT] OP VALUE, such as fsync.p99 < 10ms.
 //
 // STAT is min, mean, max, rate or a percentile such as p99.9, and is omitted for a metric that is a
-// single value. OP is one of < <= > >=. VALUE is a number that is not negative: a duration (ns, us,
-// ms, s, m, h), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of the
+// single value. OP is one of < <= > >=. VALUE is a number that is not negative: a duration (10ms,
+// 1h30m, 2d), a size (B to TiB), a rate (/s, also of a size), a percentage, a multiple of the
 // workload's message rate (2x), or plain. The result has level fail.
 func ParseThreshold(text string) (Threshold, error) {
+	if strings.Contains(text, "p(") { // the syntax of k6
+		return Threshold{}, errors.New("a percentile has no parentheses and follows its metric, as in fsync.p99<10ms")
+	}
 	parts := thresholdSyntax.FindStringSubmatch(text)
 	if parts == nil {
 		return Threshold{}, errors.New("expected METRIC.STAT<VALUE, such as fsync.p99<10ms")

@@ -3,6 +3,7 @@ package profiles
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,7 @@ type timeUnit struct {
 
 // timeUnits include both characters for micro: the Latin-1 sign and the Greek letter.
 var timeUnits = []timeUnit{
-	{"h", 0, 3600}, {"m", 0, 60}, {"min", 0, 60}, {"s", 0, 1}, {"ms", -3, 1},
+	{"d", 0, 86400}, {"h", 0, 3600}, {"m", 0, 60}, {"min", 0, 60}, {"s", 0, 1}, {"ms", -3, 1},
 	{"us", -6, 1}, {"µs", -6, 1}, {"μs", -6, 1}, {"ns", -9, 1},
 }
 
@@ -70,6 +71,9 @@ func parseValue(number, unit string) (float64, units.Unit, error) {
 	case isSizeUnit(unit):
 		return parseBytes(number+unit, units.Bytes)
 	}
+	if d, err := units.ParseDuration(number + unit); err == nil { // such as 1h30m or 1w
+		return d.Seconds(), units.Seconds, nil
+	}
 	return 0, "", fmt.Errorf("unknown unit %q; %s", unit, unitHint(unit))
 }
 
@@ -111,7 +115,7 @@ func unitHint(unit string) string {
 			return "did you mean " + near + "?"
 		}
 	}
-	return "expected ns, us, ms, s, m, h, B to TiB, /s, %, x (times the message rate) or no unit"
+	return "expected ns, us, ms, s, m, h, d, B to TiB, /s, %, x (times the message rate) or no unit"
 }
 
 // formatValue is the exact inverse of parseValue.
@@ -134,8 +138,15 @@ func formatValue(v float64, unit units.Unit) string {
 	}
 }
 
-// formatSeconds uses the largest unit, up to seconds, in which v is at least 1.
+// formatSeconds uses the largest unit, up to seconds, in which v is at least 1. From 10 minutes on, it prefers a whole
+// number of days, hours or minutes.
 func formatSeconds(v float64) string {
+	const tenMinutes = 600
+	for _, u := range timeUnits {
+		if v >= tenMinutes && u.factor > 1 && math.Mod(v, u.factor) == 0 {
+			return formatShifted(v/u.factor, 0) + u.name
+		}
+	}
 	switch {
 	case v == 0 || v >= 1:
 		return formatShifted(v, 0) + "s"

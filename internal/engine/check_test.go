@@ -254,7 +254,7 @@ func TestThresholds(t *testing.T) {
 		{name: "absent for the workload", extends: "raft", metric: metrics.CrashRecovery},
 		{
 			name: "present for the workload", extends: "raft", lines: stored,
-			metric: metrics.CrashRecovery, want: []string{"crash_recovery < 900s"},
+			metric: metrics.CrashRecovery, want: []string{"crash_recovery < 15m"},
 		},
 		{
 			name: "condition", extends: "raft", lines: syncAlways,

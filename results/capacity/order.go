@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/metrics"
 	"storebench/internal/units"
@@ -122,13 +123,25 @@ func (s sizing) checkStartupGoals() error {
 		if t.Metric == metrics.Startup {
 			remedy = "shorten duplicate_window"
 		}
-		const digits = 2
-		cpuSeconds := roundUp(s.cpuSeconds(t.Metric), digits)
 		return fmt.Errorf("no volume can meet %q: the server reads %s, "+
-			"and two CPUs alone need about %s s to process that. Allow more time, or %s",
-			t, units.Size(goal.job.Bytes).Human(), units.FormatValue(cpuSeconds, units.Count), remedy)
+			"and two CPUs alone need about %s to process that. Allow more time, or %s",
+			t, units.Size(goal.job.Bytes).Human(), roundUpDuration(s.cpuSeconds(t.Metric)), remedy)
 	}
 	return nil
+}
+
+// roundUpDuration rounds up to two digits of seconds, minutes or hours, so that a threshold can use the result.
+func roundUpDuration(seconds float64) units.Duration {
+	const digits = 2
+	unit := time.Second
+	switch {
+	case seconds > time.Hour.Seconds():
+		unit = time.Hour
+	case seconds > time.Minute.Seconds():
+		unit = time.Minute
+	}
+	rounded := roundUp(seconds/unit.Seconds(), digits) * unit.Seconds()
+	return units.Duration(units.FromSeconds(rounded))
 }
 
 // blameThreshold adds the user's thresholds one at a time, and returns an error for the first that rules out

@@ -133,7 +133,7 @@ func TestUnreachableThreshold(t *testing.T) {
 		workload        workload.Workload
 		threshold, want string
 	}{
-		{weekOfMessages(), "crash_recovery<15m", "two CPUs alone need about 1,100 s"},
+		{weekOfMessages(), "crash_recovery<15m", "two CPUs alone need about 19m"},
 		{weekOfMessages(), "crash_recovery<19m", "no cloud volume can meet"},
 		{weekOfMessages(), "startup<100ms", "shorten duplicate_window"},
 		{weekOfMessages(), "block_write.max<1ms", "no cloud volume can meet"},
