@@ -99,10 +99,9 @@ func (s Source) Parse() (*Profile, error) { return Parse(s.File, s.Text) }
 
 var versionNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
 
-// unknownProfile returns an error that wraps fs.ErrNotExist and lists the built-in profiles.
+// unknownProfile returns an error that lists the built-in profiles.
 func unknownProfile(name string) error {
-	return fmt.Errorf("profile %q is neither built in nor a file (%s): %w",
-		name, profileHint(name), fs.ErrNotExist)
+	return fmt.Errorf("profile %q is neither built in nor a file (%s)", name, profileHint(name))
 }
 
 // profileHint lists the built-in profiles, and suggests the one nearest to name.

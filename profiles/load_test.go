@@ -1,9 +1,7 @@
 package profiles_test
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -106,9 +104,6 @@ func TestLoadErrors(t *testing.T) {
 				t.Errorf("the error quotes a file that is not a profile: %v", err)
 			}
 		})
-	}
-	if _, err := profiles.Load("gold"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("Load(gold) = %v, want fs.ErrNotExist", err)
 	}
 }
 

@@ -22,7 +22,7 @@ func readResult(ctx context.Context, path string) (results.File, error) {
 	err := cmderr.Interruptible(ctx, func() error { // path may be a pipe
 		f, err := os.Open(path)
 		if err != nil {
-			return usagef("open the result file: %w", err)
+			return asUsage(err)
 		}
 		defer f.Close()
 		if info, err := f.Stat(); err == nil && info.IsDir() {

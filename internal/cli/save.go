@@ -101,6 +101,9 @@ func checkWritable(file string) (outputFile, error) {
 		return outputFile{}, err
 	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if errors.Is(err, fs.ErrNotExist) {
+		return outputFile{}, fmt.Errorf("cannot write %s: its directory does not exist", file)
+	}
 	if err != nil {
 		return outputFile{}, fmt.Errorf("cannot write %s: %w", file, err)
 	}

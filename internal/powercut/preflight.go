@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"storebench/internal/cmderr"
 	"storebench/internal/nats/config"
 	"storebench/internal/sys/volume"
 )
@@ -21,7 +22,7 @@ func preflight(ctx context.Context, dir string) (unsearched []string, err error)
 		return nil, err
 	}
 	if v, err := volume.Inspect(dir); err == nil && v.InMemory() {
-		return nil, fmt.Errorf("%w: %s is in memory and cannot survive a power loss: use a directory on a disk", volume.ErrUnusable, dir)
+		return nil, cmderr.Usagef("%s is in memory and cannot survive a power loss: use a directory on a disk", dir)
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()

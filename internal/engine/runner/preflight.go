@@ -56,6 +56,10 @@ func (r *session) checkDistinct() error {
 	if memory == nil {
 		return nil
 	}
+	if memory.sameDir(primary) && r.MemoryDir == "" && primary.Facts.InMemory() {
+		return cmderr.Usagef("%s is not durable, because %s stores data in memory only: specify a directory on a disk",
+			primary.Facts.Path, primary.Facts.FileSystem)
+	}
 	if memory.sameDir(primary) {
 		return cmderr.Usagef("%s is under test, so the other servers cannot use it: choose another --memory-dir",
 			memory.Facts.Path)

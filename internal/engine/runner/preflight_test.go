@@ -104,6 +104,18 @@ func TestCheckDistinct(t *testing.T) {
 	}
 }
 
+// Another --memory-dir would not help a check of /dev/shm.
+func TestDefaultMemoryDirectoryIsNotDurable(t *testing.T) {
+	r := newTestSession(Runner{}, "/dev/shm", clusterStep("raft", smallPeer))
+	for _, target := range r.targets {
+		target.Facts = system.Volume{Path: "/dev/shm", FileSystem: "tmpfs"}
+	}
+	err := r.checkDistinct()
+	if !cmderr.IsUsage(err) || !strings.Contains(err.Error(), "/dev/shm is not durable, because tmpfs") {
+		t.Errorf("error %v, want a usage error on durability", err)
+	}
+}
+
 // A run refuses a volume with live data unless that is allowed.
 func TestCheckLiveData(t *testing.T) {
 	found := volume.StoreSearch{Stores: []volume.LiveStore{{Path: "/disk/jetstream"}}}

@@ -124,6 +124,16 @@ func TestRemoteSourcesAreOmitted(t *testing.T) {
 	}
 }
 
+// The message is one sentence, and the cause is still available.
+func TestUnusableTargetMessage(t *testing.T) {
+	missing := filepath.Join(t.TempDir(), "no")
+	err := CheckTarget(missing)
+	want := missing + " does not exist; create it, or specify a directory on the volume to test"
+	if !errors.Is(err, os.ErrNotExist) || err.Error() != want {
+		t.Errorf("error %v, want %q", err, want)
+	}
+}
+
 func TestCheckTarget(t *testing.T) {
 	dir := t.TempDir()
 	requireCheckTarget(t, dir, "")

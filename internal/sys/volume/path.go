@@ -28,7 +28,8 @@ func resolve(dir string) (string, error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("resolve %s: %w", dir, err)
 	case err != nil || !os.SameFile(original, resolved):
-		return "", fmt.Errorf("%w: %s is in a container, hidden by a mount, or removed; run storebench in the container, or specify the volume's mount point on the host", ErrUnusable, dir)
+		return "", unusable(nil, "%s is in a container, hidden by a mount, or removed; "+
+			"run storebench in the container, or specify the volume's mount point on the host", dir)
 	}
 	return path, nil
 }

@@ -10,20 +10,35 @@ import (
 	"time"
 )
 
+// unusableError is an ErrUnusable with a complete message, which does not repeat the text of its cause.
+type unusableError struct {
+	message string
+	cause   error
+}
+
+func (e unusableError) Error() string        { return e.message }
+func (e unusableError) Unwrap() error        { return e.cause }
+func (e unusableError) Is(target error) bool { return target == ErrUnusable }
+
+// unusable returns an ErrUnusable with a formatted message. cause may be nil.
+func unusable(cause error, format string, args ...any) error {
+	return unusableError{fmt.Sprintf(format, args...), cause}
+}
+
 // CheckTarget returns ErrUnusable, with advice, if dir is missing, not a directory, not writable or
 // full. It creates and removes a test file.
 func CheckTarget(dir string) error {
 	if dir == "" {
-		return fmt.Errorf("%w: no directory given; specify one on the volume to test", ErrUnusable)
+		return unusable(nil, "no directory given; specify one on the volume to test")
 	}
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: %s does not exist; create it, or specify a directory on the volume to test: %w", ErrUnusable, dir, err)
+		return unusable(err, "%s does not exist; create it, or specify a directory on the volume to test", dir)
 	case err != nil:
-		return fmt.Errorf("%w: access %s: %w", ErrUnusable, dir, err)
+		return unusable(err, "cannot access %s: %v", dir, errors.Unwrap(err))
 	case !info.IsDir():
-		return fmt.Errorf("%w: %s is not a directory; specify a directory on the volume to test", ErrUnusable, dir)
+		return unusable(nil, "%s is not a directory; specify a directory on the volume to test", dir)
 	}
 	root, err := os.OpenRoot(dir)
 	if err == nil {
@@ -42,13 +57,13 @@ func explainCreate(dir string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("%w: %s is on a read-only mount; remount it read-write, or specify another directory: %w", ErrUnusable, dir, err)
+		return unusable(err, "%s is on a read-only mount; remount it read-write, or specify another directory", dir)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("%w: %s is full; free up space or inodes, or raise the quota: %w", ErrUnusable, dir, err)
+		return unusable(err, "%s is full; free up space or inodes, or raise the quota", dir)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: cannot create files in %s; run as its owner, or change its permissions: %w", ErrUnusable, dir, err)
+		return unusable(err, "cannot create files in %s; run as its owner, or change its permissions", dir)
 	default:
-		return fmt.Errorf("%w: create a file in %s: %w", ErrUnusable, dir, err)
+		return unusable(err, "cannot create a file in %s: %v", dir, err)
 	}
 }
 
