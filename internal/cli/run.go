@@ -222,7 +222,7 @@ func (f *runFlags) runAndReport(
 		saved = true
 	}
 	if writeErr != nil || !saved {
-		saveByDefault(ctx, report.File())
+		saveByDefault(ctx, report.File(), f.out.quiet)
 	}
 	return finalError(writeErr, runExitError(report, f.out.failOn))
 }

@@ -32,28 +32,28 @@ func runsDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "storebench", "runs"), nil
 }
 
-// saveByDefault saves a result in runsDir, and prints the outcome. It is for a run whose result no -o has
-// saved. A failure does not affect the exit code.
-func saveByDefault(ctx context.Context, file results.File) {
-	path, err := saveInStateDir(ctx, file)
+// saveByDefault saves a result in runsDir, and prints the outcome, unless it succeeds and quiet is set. It is for a
+// run whose result no -o has saved. A failure does not affect the exit code.
+func saveByDefault(ctx context.Context, file results.File, quiet bool) {
+	err := saveInStateDir(ctx, file)
 	switch {
 	case errors.Is(err, errNoHome):
 		// This is normal in a container, so nothing is printed.
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "storebench: cannot save the result: %s\n", errorText(err))
-	default:
-		fmt.Fprintf(os.Stderr, "Result saved. Details: storebench report -v %s\n", path)
+	case !quiet:
+		fmt.Fprintln(os.Stderr, "Result saved. Details: storebench report -v")
 	}
 }
 
-// saveInStateDir saves a result in runsDir and returns its path.
-func saveInStateDir(ctx context.Context, result results.File) (string, error) {
+// saveInStateDir saves a result in runsDir.
+func saveInStateDir(ctx context.Context, result results.File) error {
 	dir, err := runsDir()
 	if err != nil {
-		return "", err
+		return err
 	}
 	path := filepath.Join(dir, result.Recording().ID+".json.zst")
-	return path, saveRun(ctx, path, result)
+	return saveRun(ctx, path, result)
 }
 
 // resolveRunPath returns the argument, or without one the newest file in runsDir.

@@ -106,13 +106,16 @@ func (r *session) addIncidentOutsideRounds(kind results.IncidentKind, cause erro
 	r.addIncident(kind, "", 0, cause)
 }
 
-// addIncident records an incident in the result and reports it to the observer.
+// addIncident records an incident in the result and, unless it is an interruption, reports it to the observer.
 func (r *session) addIncident(kind results.IncidentKind, step string, round int, cause error) {
 	detail := strings.ReplaceAll(cause.Error(), "\n", "; ") // errors.Join uses newlines
 	r.result.Incidents = append(r.result.Incidents, results.Incident{
 		Kind: kind, Step: step, Round: round, At: time.Now().UTC(), Detail: detail,
 		Frozen: errors.Is(cause, worker.ErrFrozen),
 	})
+	if kind == results.Interrupted { // the user knows, and the report states it
+		return
+	}
 	note := strings.TrimPrefix(detail, step+": ") // a worker's error may already name the step
 	if step != "" {
 		note = step + ": " + note

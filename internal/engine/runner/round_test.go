@@ -176,3 +176,13 @@ func TestRoundErrors(t *testing.T) {
 		})
 	}
 }
+
+// Only the report states an interruption. The progress display does not repeat it.
+func TestInterruptionIsNotProgress(t *testing.T) {
+	observe := func(p Progress) { t.Errorf("progress %+v, want none", p) }
+	r := newTestSession(Runner{Observe: observe}, "/a")
+	r.haltOutsideRounds(context.Canceled)
+	if !r.result.HasIncident(results.Interrupted) {
+		t.Errorf("incidents %+v, want an interruption", r.result.Incidents)
+	}
+}
