@@ -44,11 +44,10 @@ func (f *checkFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DIR | nats://HOST",
 		Short: "Check whether a volume or a running cluster can sustain a workload",
-		Long: `Run a JetStream workload on the volume of DIR with nats-server's own code, and
-print latencies and a verdict. It takes about 70 s, needs Linux but not root,
-and removes what it writes. With nats://HOST, it checks a running cluster.
-Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.
-Guides: docs/check.md, docs/cluster.md, docs/ci.md`,
+		Long: `Run a JetStream workload on the volume of DIR, or on a running cluster, and
+print latencies and a verdict. A volume takes about 70 s and needs Linux, but
+not root. The check removes what it writes. Guide: docs/check.md
+Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 		Example: `  storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
   storebench check nats://nats:4222 --threshold 'publish_ack.p99<50ms'`,
 		SuggestFor: []string{"run", "start", "test"},
@@ -84,9 +83,9 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 		"write the scratch space once before measuring, for volumes with a first-write penalty")
 	addRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
 		"exit 0 without a check if `PATH` exists or cannot be looked up, for an init container")
-	addFlag(cmd, &f.maxFootprint, "max-footprint", byteSize,
-		"most `SIZE` stored on each server (default "+remote.DefaultFootprint.String()+")"+
-			"\n of a running cluster; each must be able to reserve 4 times that")
+	addFlag(cmd, &f.maxFootprint, "max-footprint", storageSize,
+		"on a cluster, store at most `SIZE` on each server\n (default "+remote.DefaultFootprint.String()+"); "+
+			"each must be able to reserve 4 times that")
 	markRare(cmd, "probe", "skip", "concurrency", "allow-live", "precondition", "skip-if-exists")
 }
 
@@ -95,7 +94,7 @@ func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.failFast, "fail-fast", true,
 		"stop once the verdict is certain to be FAIL; --fail-fast=false runs all rounds")
 	f.history.addTo(cmd)
-	markRare(cmd, "fail-fast", "quiet", "server-version")
+	markRare(cmd, "fail-fast", "fail-on-regression", "quiet", "server-version")
 }
 
 // volumeOnlyFlags do not apply to a running cluster.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -101,7 +102,12 @@ func flagError(cmd *cobra.Command, err error) error {
 			// The message omits the value, which may be a password.
 			return usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
 		}
-		return usagef("%w%s (see: %s --help)", err, suggestFlag(cmd, name), cmd.CommandPath())
+		hint := suggestFlag(cmd, name)
+		// With one dash, as in -rate, a long name is read as a group of shorthands.
+		if group, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); len(group) > 1 {
+			hint = cmp.Or(suggestFlag(cmd, group), hint)
+		}
+		return usagef("%w%s (see: %s --help)", err, hint, cmd.CommandPath())
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return usagef("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), invalidValueReason(invalid))
@@ -125,9 +131,29 @@ func invalidValueReason(invalid *pflag.InvalidValueError) error {
 	return errors.New("expected a whole number")
 }
 
-// suggestFlag returns a hint for an unknown flag, or "". For the nats CLI's -s and --server, the hint shows
-// how cmd takes a server's address. For any other flag, it names a similar one.
+// natsFlags has our flag and a sample value for each flag of nats stream add, nats consumer add and nats kv add
+// that changes a workload.
+var natsFlags = map[string]struct{ flag, value string }{
+	"retention":            {"kind", "workqueue"},
+	"max-age":              {"stream-config", "max_age=7d"},
+	"ttl":                  {"stream-config", "max_age=7d"},
+	"max-bytes":            {"stream-config", "max_bytes=10GiB"},
+	"max-bucket-size":      {"stream-config", "max_bytes=10GiB"},
+	"max-msgs":             {"stream-config", "max_msgs=1000000"},
+	"max-msgs-per-subject": {"stream-config", "max_msgs_per_subject=10"},
+	"dupe-window":          {"stream-config", "duplicate_window=2m"},
+	"persist-mode":         {"stream-config", "persist_mode=async"},
+	"max-msg-size":         {"size", "2KiB"},
+	"max-value-size":       {"size", "2KiB"},
+	"ack":                  {"consumer-config", "ack_policy=all"},
+}
+
+// suggestFlag returns a hint for an unknown flag, or "". For a flag of the nats CLI, the hint shows how cmd takes
+// that setting. For any other flag, it names a similar one.
 func suggestFlag(cmd *cobra.Command, name string) string {
+	if ours, found := natsFlags[name]; found && cmd.Flags().Lookup(ours.flag) != nil {
+		return fmt.Sprintf("; write it like --%s %s", ours.flag, ours.value)
+	}
 	if name == "s" || name == "server" {
 		switch {
 		case strings.Contains(cmd.Use, "nats://HOST"), cmd.Name() == "doctor":

@@ -53,6 +53,7 @@ func TestFlagNotation(t *testing.T) {
 			"512": "512B", "1kb": "1KB", "1K": "1KB", "2KiB": "2KiB", "1 MiB": "1MiB", "9GB": "9GB", "24Gi": "24GiB", "1,024": "1KiB",
 			"0": "", "2km": "", "200Gb": "", "1Mib": "", "1.5": "", "": "",
 		}},
+		{printed(storageSize), map[string]string{"500B": "500B", "1k": "1KB", "1000000": "1MB", "500": "", "999,999": ""}},
 		{printed(parseDuration), map[string]string{"90": "1m30s", "1.5": "1.5s", "5m": "5m0s", "5 min": "5m0s", "200ms": "200ms", "soon": "", "inf": "", "": ""}},
 		{printed(concurrencyList), map[string]string{"1,8,64": "[1 8 64]", "8, 128": "[8 128]", "1k": "[1000]", "1,024": "", "1,": "", "1.5": ""}},
 		{printed(semaphoreSize), map[string]string{"4096": "4096", "2.12.4": "", "3": "", "9000": ""}},
@@ -78,6 +79,12 @@ func TestBadInput(t *testing.T) {
 		"check --consumers -1":                    "from 0 to",
 		"check --replicas 7":                      "from 1 to 5",
 		"check --stored lots":                     "expected a size",
+		"check --stored 500":                      "needs a unit, as in 500GiB",
+		"check --stream-config max_bytes=10":      "max_bytes: the size needs a unit",
+		"check --memory-limit 512":                "needs a unit",
+		"check --max-footprint 1,024":             "needs a unit",
+		"check --min-free 5":                      "needs a unit",
+		"check --kind work":                       `did you mean "workqueue"?`,
 		"check --duration soon":                   "such as 90, 90s",
 		"check --duration 1":                      "at least 3s",
 		"check --cipher rot13":                    "none, chacha or aes",
@@ -140,15 +147,30 @@ func TestBadInput(t *testing.T) {
 
 func TestUnknownFlagHints(t *testing.T) {
 	for args, want := range map[string]string{
-		"check --rat 5":      `"--rate"?`,
-		"check --consumer=5": `"--consumers"?`,
-		"check -s host":      `"check nats://HOST"?`,
-		"plan --server host": `"--workload-from nats://HOST"?`,
-		"check --zebra":      "--zebra (see:",
+		"check --rat 5":         `"--rate"?`,
+		"check --consumer=5":    `"--consumers"?`,
+		"check -s host":         `"check nats://HOST"?`,
+		"plan --server host":    `"--workload-from nats://HOST"?`,
+		"check --max-age 1h":    "--stream-config max_age=7d",
+		"plan --retention work": "--kind workqueue",
+		"report --max-age 1h":   "--max-age (see:",
+		"check -rate 5":         `"--rate"?`,
+		"check -size=5":         `"--size"?`,
+		"check -shost":          `"check nats://HOST"?`,
+		"check --zebra":         "--zebra (see:",
 	} {
 		_, err := executeRoot(t, strings.Fields(args)...)
 		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)
+		}
+	}
+}
+
+// Each hint for a flag of the nats CLI is valid.
+func TestHintsForNatsFlagsParse(t *testing.T) {
+	for name, ours := range natsFlags {
+		if err := newCheck().ParseFlags([]string{"--" + ours.flag, ours.value}); err != nil {
+			t.Errorf("the hint for --%s: %v", name, err)
 		}
 	}
 }

@@ -43,7 +43,8 @@ func TestHelpGroups(t *testing.T) {
 	for _, command := range []string{"check", "plan"} {
 		help, _ := executeRoot(t, command, "--help")
 		rest := help
-		for _, want := range []string{"Workload:", "--streams", "Server:", "max_concurrent_io", "Run:", "--duration", "Gate:", "--threshold", "Output:", "--help-all"} {
+		for _, want := range []string{"Workload:", "--streams", "--keys", "Server:", "max_concurrent_io", "--memory-limit",
+			"Run:", "--duration", "Gate:", "--threshold", "Output:", "--help-all"} {
 			var found bool
 			_, rest, found = strings.Cut(rest, want)
 			if !found {

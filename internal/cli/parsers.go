@@ -12,6 +12,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/suggest"
 	"storebench/internal/units"
 	"storebench/profiles"
 	"storebench/profiles/workload"
@@ -76,6 +77,26 @@ func byteSize(text string) (units.Size, error) {
 		return 0, errors.New("expected a size in bytes above zero, such as 512, 2KiB, 1MB or 24Gi")
 	}
 	return size, nil
+}
+
+// storageSize parses the size of a store or of free space.
+func storageSize(text string) (units.Size, error) {
+	size, err := byteSize(text)
+	if err != nil {
+		return 0, err
+	}
+	return size, checkUnit(text)
+}
+
+// checkUnit rejects a plain number that is too small to be meant as the bytes of a store: 500 is probably 500GiB.
+func checkUnit(text string) error {
+	const minPlainBytes = 1_000_000
+	_, unit, _ := splitQuantity(text)
+	size, isSize := parseSize(text)
+	if isSize && unit == "" && size < minPlainBytes {
+		return fmt.Errorf("the size needs a unit, as in %dGiB", int64(size))
+	}
+	return nil
 }
 
 // messageSize parses a positive size up to that of the largest message of a workload.
@@ -184,7 +205,8 @@ func oneOf(choices ...string) parser[string] {
 			return text, nil
 		}
 		last := len(choices) - 1
-		return "", fmt.Errorf("expected %s or %s", strings.Join(choices[:last], ", "), choices[last])
+		return "", fmt.Errorf("expected %s or %s%s",
+			strings.Join(choices[:last], ", "), choices[last], suggest.Hint(text, choices))
 	}
 }
 
@@ -231,5 +253,5 @@ func parseReserve(text string) (runner.Reserve, error) {
 	if !ok {
 		return runner.Reserve{}, errors.New("expected a size above zero such as 1GiB, or a percentage such as 5%")
 	}
-	return runner.Reserve{Bytes: int64(size)}, nil
+	return runner.Reserve{Bytes: int64(size)}, checkUnit(text)
 }

@@ -70,7 +70,7 @@ Guide: docs/capacity-planning.md`,
 		render.PlanFormats)
 	f.out.addVerdictFlags(cmd, &f.thresholds)
 	cmd.Flags().BoolVar(&f.compareSync, "compare-sync", false,
-		"also run the workload as given with sync_interval: always, or without it")
+		"also test the other sync mode: sync_interval always, or the default if the workload uses always")
 	cmd.Flags().BoolVar(&f.requirements, "requirements", false,
 		"print the IOPS, throughput and space that the workload needs, without measuring a volume")
 	return cmd

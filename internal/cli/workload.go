@@ -72,11 +72,11 @@ var groupFlags = []groupFlag{
 		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
 	fieldFlag("replicas", wholeNumber(1, workload.MaxReplicas), func(g *streamGroup) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
-	fieldFlag("stored", byteSize, func(g *streamGroup) *units.Size { return &g.Stored },
+	fieldFlag("stored", storageSize, func(g *streamGroup) *units.Size { return &g.Stored },
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
 	fieldFlag("keys", wholeNumber(1, workload.MaxKeys), func(g *streamGroup) *int { return &g.Keys },
-		"`N` keys in total, each with one value unless --kind or --stream-config specifies otherwise "+
-			"(default for kv: as many as fill --stored, or 10,000)").asRare(),
+		"`N` keys over all KV buckets\n or streams, each with one value unless --kind or --stream-config specifies "+
+			"otherwise (default for kv: as many as fill --stored, or 10,000)"),
 	fieldFlag("erase-rate", messageRate, func(g *streamGroup) *float64 { return &g.EraseRate },
 		"total rate of deletes that erase a message in `MSG/S`, at most --rate").asRare(),
 	fieldFlag("atomic-batch", wholeNumber(1, workload.MaxAtomicBatch),
@@ -123,6 +123,9 @@ func settingsFlag(noun string, schema workload.Schema, example string) groupFlag
 			settings, err := workload.ParseSettings(text)
 			if err != nil {
 				return err
+			}
+			if err := checkUnit(settings["max_bytes"]); err != nil && noun == "stream" {
+				return fmt.Errorf("max_bytes: %w", err)
 			}
 			return schema.Apply(g, settings)
 		},
@@ -202,9 +205,9 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	addFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
 	addFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
 		"max_concurrent_io `SIZE`, 4 to 8192 (default 4096)")
-	addFlag(cmd, &f.memory, "memory-limit", byteSize, "server memory `SIZE` (default: this machine's)"+
-		"\n, which caches blocks for gets and KV puts; a catch-up that needs more than a given size fails")
-	markRare(cmd, "creds", "memory-limit")
+	addFlag(cmd, &f.memory, "memory-limit", storageSize, "server memory `SIZE`, which caches gets and KV puts"+
+		"\n (default: this machine's); a catch-up that needs more than a given size fails")
+	markRare(cmd, "creds")
 }
 
 // workloadExtras is what workloadFlags.apply finds besides the workload.

@@ -272,6 +272,7 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{
 		"kind": "kv", "stream-config": "max_age=1h", "consumer-config": "ack_policy=all", "compression": "s2",
+		"stored": "2GiB",
 	}
 	for _, streams := range []string{
 		"[{name: a, rate: 10, size: 1KiB, replicas: 1}, {name: b, rate: 20, size: 2KiB}]",
