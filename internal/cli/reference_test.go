@@ -28,6 +28,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 	doc.addMetrics()
 	doc.addThresholds(t)
 	doc.addMountRules()
+	doc.addSpecialCases(t)
 	checkGenerated(t, "docs/reference.md", doc.String())
 }
 
@@ -104,6 +105,13 @@ func metricsOfSteps(t *testing.T, change func(*workload.Workload)) map[string][]
 		}
 	}
 	return metrics
+}
+
+// addSpecialCases adds the sections that are written by hand. Each file has the special cases of the guide of its name.
+func (m *markdown) addSpecialCases(t *testing.T) {
+	for _, guide := range []string{"configuration.md", "cluster.md"} {
+		m.printf("\n%s", fileText(t, inRepository("internal/cli/testdata/reference/"+guide)))
+	}
 }
 
 func (m *markdown) addSteps(t *testing.T) {
