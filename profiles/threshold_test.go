@@ -23,6 +23,10 @@ func TestParseThreshold(t *testing.T) {
 		{"fsync.p99<10ms", "fsync.p99 < 10ms", .01, units.Seconds},
 		{" fsync.p99.9 <= 250 µs ", "fsync.p99.9 <= 250us", 250e-6, units.Seconds},
 		{"fsync.p999<2m", "fsync.p99.9 < 120s", 120, units.Seconds},
+		{"crash_recovery<2d", "crash_recovery < 2d", 172800, units.Seconds},
+		{"crash_recovery<1w", "crash_recovery < 7d", 604800, units.Seconds},
+		{"crash_recovery<1h30m", "crash_recovery < 90m", 5400, units.Seconds},
+		{"crash_recovery<601s", "crash_recovery < 601s", 601, units.Seconds},
 		{"fsync.rate>=1000/s", "fsync.rate >= 1000/s", 1000, units.PerSecond},
 		{"backlog.value<1s", "backlog < 1s", 1, units.Seconds},
 		{"write_throughput>2.5MB/s", "write_throughput > 2.5MB/s", 2.5e6, units.BytesPerSecond},
@@ -45,6 +49,8 @@ func TestParseThresholdErrors(t *testing.T) {
 		"fsync.fdatasync p99 < 10ms": "expected METRIC.STAT<VALUE",
 		"fsync.p99 < 1s, fsync < 2s": "expected METRIC.STAT<VALUE",
 		"fsync.avg < 10ms":           "did you mean mean?",
+		"fsync.p(99) < 10ms":         "no parentheses",
+		"p(99) < 100":                "as in fsync.p99<10ms",
 		"fsync.p99 = 10ms":           "unknown operator",
 		"fsync.p99 > 10ms":           "must be a maximum",
 		"fsync.rate < 10/s":          "must be a minimum",
@@ -128,6 +134,32 @@ func TestOverrideKeepsStricterWarning(t *testing.T) {
 		got := profiles.Override([]profiles.Threshold{mustParse(t, tt.fail), warn}, 100, mustParse(t, tt.override))
 		if slices.Contains(got, warn) != tt.stays {
 			t.Errorf("%s gives %v; want the warning to stay: %v", tt.override, got, tt.stays)
+		}
+	}
+}
+
+// A threshold that does not apply to the workload neither loosens a built-in one, nor enforces it.
+func TestLoosenedFollowsConditions(t *testing.T) {
+	threshold := func(text string, when profiles.Condition) profiles.Threshold {
+		th := mustParse(t, text)
+		th.When = when
+		return th
+	}
+	loose := threshold("io_stall.max < 1h", "")
+	looseWithGets := threshold("io_stall.max < 1h", profiles.WhenGets)
+	strictWithGets := threshold("io_stall.max < 1ms", profiles.WhenGets)
+	for name, tt := range map[string]struct {
+		thresholds []profiles.Threshold
+		getRate    float64
+		want       []string
+	}{
+		"the strict one applies":        {[]profiles.Threshold{loose, strictWithGets}, 1, nil},
+		"the strict one does not apply": {[]profiles.Threshold{loose, strictWithGets}, 0, []string{"io_stall.max"}},
+		"the loose one does not apply":  {[]profiles.Threshold{looseWithGets}, 0, nil},
+	} {
+		w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Rate: 1, GetRate: tt.getRate}}}
+		if got := profiles.Loosened(tt.thresholds, w); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}
 }

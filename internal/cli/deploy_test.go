@@ -70,7 +70,7 @@ func TestDocumentedMemory(t *testing.T) {
 	if need == nil {
 		t.Fatalf("error %v, want the memory that is needed", err)
 	}
-	for file, unit := range map[string]string{"deploy/nats-values.yaml": "Mi", "docs/check.md": " MiB"} {
+	for file, unit := range map[string]string{"deploy/nats-values.yaml": "Mi", "docs/reference.md": " MiB"} {
 		want := "check needs " + need[1] + unit
 		if !strings.Contains(fileText(t, filepath.Join(repositoryRoot, file)), want) {
 			t.Errorf("%s lacks %q", file, want)

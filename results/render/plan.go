@@ -53,7 +53,7 @@ func (r Plan) Write(w io.Writer, format string, o Options) error {
 	case "junit", "github":
 		return r.Check.Write(w, format, o)
 	}
-	if r.interruptedWithoutFault() && o.Detail == Normal && len(r.plan.Trials) == 0 {
+	if r.interruptedWithoutFault() && o.Detail == Normal {
 		o.Detail = Brief
 	}
 	return writePage(w, format, o, r.page)
@@ -85,7 +85,7 @@ func (r Plan) page(figures *chartSet) page.Page {
 // answer returns whether the workload fits, how much fits, and what to change: for the workload if it has a problem, and
 // for a higher load if the workload fits.
 func (r Plan) answer() (lines page.Lines) {
-	if r.interruptedWithoutFault() && r.Capacity.Recommended == nil {
+	if r.interruptedWithoutFault() {
 		return page.Lines{{Name: statusLabel(r.Verdict.Status), Value: "The run was interrupted before it had a result."}}
 	}
 	verdict := fmt.Sprintf("At %s: %s", formatRate(r.Run.Workload.Rate()), uncapitalize(r.describeVerdict()))

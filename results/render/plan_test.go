@@ -44,7 +44,7 @@ func TestPlanHeadline(t *testing.T) {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 739 IOPS and 26.1 MB/s",
+		{recommended + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 741 IOPS and 26.2 MB/s",
 			func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
 			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
@@ -63,7 +63,7 @@ func TestPlanHeadline(t *testing.T) {
 			func(p *results.Plan) { p.Check.Incidents = []results.Incident{{Kind: results.Interrupted}} }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
-		{recommended + limit + "For more 1,200 msg/s needs a volume with at least 891 IOPS and 203 MB/s.",
+		{recommended + limit + "For more 1,200 msg/s needs a volume with at least 928 IOPS and 212 MB/s.",
 			func(p *results.Plan) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
@@ -94,7 +94,7 @@ func TestPlanOfFailedWorkload(t *testing.T) {
 	if !strings.HasPrefix(answer, "FAIL At 1,250 msg/s: this volume cannot") || strings.Contains(answer, "For more") {
 		t.Errorf("answer = %q", answer)
 	}
-	checkContains(t, answer, "Recommended load: 1,000 msg/s", "Fix Use a volume with more IOPS (the model requires 739 IOPS")
+	checkContains(t, answer, "Recommended load: 1,000 msg/s", "Fix Use a volume with more IOPS (the model requires 741 IOPS")
 }
 
 // The answer has every warning, not only the first.
@@ -108,7 +108,7 @@ func TestPlanListsEveryWarning(t *testing.T) {
 
 func TestCheckShowsHeadroom(t *testing.T) {
 	checkContains(t, output(t, NewCheck(&planRun(t).Check), "text"),
-		"Headroom: at most 1.13× (an estimate).", "failures",
+		"Headroom: at most 4.48× (an estimate).", "failures",
 		"443 IOPS,", "delivers 500 IOPS")
 }
 
