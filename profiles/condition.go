@@ -64,14 +64,18 @@ func (c Condition) names() (names []Condition) {
 	return names
 }
 
-// validate returns an error if c lists an unknown name.
-func (c Condition) validate() error {
+// canonical returns c with its names sorted, so that equal conditions compare equal. It returns an error for an unknown
+// name.
+func (c Condition) canonical() (Condition, error) {
+	var names []string
 	for _, name := range c.names() {
 		if conditions[name] == nil {
-			return fmt.Errorf("when must be one of %s, or several with commas", slices.Sorted(maps.Keys(conditions)))
+			return "", fmt.Errorf("when must be one of %s, or several with commas", slices.Sorted(maps.Keys(conditions)))
 		}
+		names = append(names, string(name))
 	}
-	return nil
+	slices.Sort(names)
+	return Condition(strings.Join(names, ",")), nil
 }
 
 // hasSyncedReplicas reports whether w has a replicated stream that gets messages and acks them only after an

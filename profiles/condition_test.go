@@ -23,3 +23,17 @@ func TestLastChecksumThresholdNeedsEncryption(t *testing.T) {
 		}
 	}
 }
+
+func TestOverrideIgnoresTheOrderOfConditions(t *testing.T) {
+	const text = `{name: own, extends: raft,
+  thresholds: [{warn: last_checksum.p50 < 5s, when: "encrypted, blocks=small", why: Ours.}]}`
+	p, err := Parse("own.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, threshold := range p.Thresholds {
+		if threshold.Metric == metrics.LastChecksum && threshold.Value == 0.1 {
+			t.Errorf("the built-in %s stays", threshold)
+		}
+	}
+}

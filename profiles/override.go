@@ -53,7 +53,6 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 // Loosened returns the IDs of the statistics, such as fsync.p99, for which thresholds accept a value
 // that the default profile would warn about or fail, given workload w.
 func Loosened(thresholds []Threshold, w workload.Workload) []string {
-	thresholds = slices.DeleteFunc(slices.Clone(thresholds), func(t Threshold) bool { return !t.When.Holds(w) })
 	var ids []string
 	for _, builtin := range defaultThresholds() {
 		sameStatistic := func(t Threshold) bool { return t.ID() == builtin.ID() }
@@ -62,7 +61,7 @@ func Loosened(thresholds []Threshold, w workload.Workload) []string {
 		}
 		enforces := func(t Threshold) bool {
 			asSevere := t.Level == LevelFail || builtin.Level == LevelWarn
-			return t.comparableTo(builtin) && asSevere && !builtin.stricterThan(t, w.Rate())
+			return t.When.Holds(w) && t.comparableTo(builtin) && asSevere && !builtin.stricterThan(t, w.Rate())
 		}
 		if !slices.ContainsFunc(thresholds, enforces) && !slices.Contains(ids, builtin.ID()) {
 			ids = append(ids, builtin.ID())

@@ -163,13 +163,13 @@ thresholds:
       The test's followers store in memory; waiting for their fsyncs too halves the rate. With 5 ms flushes on
       all three servers, the acks of a real cluster took up to 2.5 s.
   - warn: last_checksum.p50 < 100ms
-    when: encrypted,blocks=small
+    when: blocks=small,encrypted
     why: Restarts and WriteFullState are slow for encrypted streams, and other I/O queues behind their reads.
     source: >-
       nats-server reads a whole encrypted block for an 8-byte checksum, while it holds the I/O semaphore. This
       alone warns of 100 ms per read with one stream.
   - warn: last_checksum.p50 < 150ms
-    when: encrypted,blocks=large
+    when: blocks=large,encrypted
     why: Restarts and WriteFullState are slow for encrypted streams, and other I/O queues behind their reads.
     source: A large max_bytes gives blocks of 8 MiB, which took 96 ms on a healthy volume of 125 MB/s (one run).
   - warn: write_full_state.p50 < 100ms

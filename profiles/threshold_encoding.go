@@ -37,14 +37,15 @@ func (text thresholdText) parse() (Threshold, error) {
 	if hasFail == hasWarn {
 		return Threshold{}, errors.New("a threshold needs either fail or warn, such as fail: fsync.p99 < 10ms")
 	}
-	if err := text.When.validate(); err != nil {
+	when, err := text.When.canonical()
+	if err != nil {
 		return Threshold{}, err
 	}
 	t, err := ParseThreshold(cmp.Or(text.Fail, text.Warn))
 	if hasWarn {
 		t.Level = LevelWarn
 	}
-	t.When = text.When
+	t.When = when
 	t.Why = strings.TrimSpace(text.Why)
 	t.Source = strings.TrimSpace(text.Source)
 	t.Custom = text.Custom

@@ -155,7 +155,7 @@ func TestLoosenedFollowsConditions(t *testing.T) {
 	}{
 		"the strict one applies":        {[]profiles.Threshold{loose, strictWithGets}, 1, nil},
 		"the strict one does not apply": {[]profiles.Threshold{loose, strictWithGets}, 0, []string{"io_stall.max"}},
-		"the loose one does not apply":  {[]profiles.Threshold{looseWithGets}, 0, nil},
+		"none applies":                  {[]profiles.Threshold{looseWithGets}, 0, []string{"io_stall.max"}},
 	} {
 		w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Rate: 1, GetRate: tt.getRate}}}
 		if got := profiles.Loosened(tt.thresholds, w); !slices.Equal(got, tt.want) {

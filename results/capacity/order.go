@@ -124,7 +124,7 @@ func (s sizing) checkStartupGoals() error {
 			remedy = "shorten duplicate_window"
 		}
 		return fmt.Errorf("no volume can meet %q: the server reads %s, "+
-			"and two CPUs alone need about %s to process that. Allow more time, or %s",
+			"and two CPUs alone need about %s to process that. Allow well over that, or %s",
 			t, units.Size(goal.job.Bytes).Human(), roundUpDuration(s.cpuSeconds(t.Metric)), remedy)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"storebench/internal/metrics"
 	"storebench/internal/page"
 	"storebench/internal/units"
 	"storebench/results"
@@ -45,6 +46,9 @@ func (r Bench) answer() (lines page.Lines) {
 		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return usesSemaphore(c.Settings) }) {
 			lines.Add("Next", "To test whether the I/O semaphore size matters, add `--io-semaphore 4,4096`.")
 		}
+	}
+	if peak, ok := r.Rounds.Readings(metrics.CatchupMemory).Peak(); ok {
+		lines.Add("Memory", "A server took up to "+formatValue(*peak.Value, units.Bytes)+" during a catch-up.")
 	}
 	if cpu := r.Rounds.CPUUse(); cpu.Limit() == measure.CPUsContended {
 		lines.Add("Warning",

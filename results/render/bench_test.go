@@ -182,3 +182,8 @@ func TestCPUConclusion(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAnswerOfCatchupHasTheMemory(t *testing.T) {
+	r := NewBench(sharedFile(t, "../../docs/samples/catchup.json.zst").Bench)
+	checkContains(t, outputWith(t, r, "text", Options{Detail: Brief}), "A server took up to 610 MiB")
+}

@@ -88,10 +88,18 @@ func (r Plan) answer() (lines page.Lines) {
 	if r.interruptedWithoutFault() {
 		return page.Lines{{Name: statusLabel(r.Verdict.Status), Value: "The run was interrupted before it had a result."}}
 	}
-	verdict := fmt.Sprintf("At %s: %s", formatRate(r.Run.Workload.Rate()), uncapitalize(r.describeVerdict()))
-	lines.Add(statusLabel(r.Verdict.Status), verdict)
-	lines.Add("Capacity", r.describeCapacity())
+	rate := formatRate(r.Run.Workload.Rate())
+	headline := "At " + rate + ": " + uncapitalize(r.describeVerdict())
 	why := r.explain()
+	check := NewCheck(r.Run)
+	onlySearchIsOpen := r.Verdict.Status == results.Inconclusive && check.Verdict.Status <= results.Warn
+	if onlySearchIsOpen {
+		headline = fmt.Sprintf("%s got a %s, but the search for the capacity is incomplete.",
+			rate, statusLabel(check.Verdict.Status))
+		why = check.explain()
+	}
+	lines.Add(statusLabel(r.Verdict.Status), headline)
+	lines.Add("Capacity", r.describeCapacity())
 	why.Impact = ""
 	lines = append(lines, why.lines()...)
 	lines.Add("For more", r.describeUpgrade())
@@ -128,7 +136,7 @@ func (r Plan) describeCapacity() string {
 	case r.Verdict.Missing.InEveryRun():
 		return "No load is recommended. " + explainMissing(r.Verdict.Missing, r.Run.Workload).Cause
 	case c.Recommended == nil && r.plan.Unfinished:
-		return "No load is recommended, because the search ended early: see the notes."
+		return "No load is recommended, because the search ended early" + withPrefix(": ", strings.Join(r.plan.Notes, "; ")) + "."
 	case c.Recommended == nil:
 		text = "No load is recommended, because none passed, down to " +
 			describeLoad(r.Run.Workload, c.Trials[0].Load) + "."

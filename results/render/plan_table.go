@@ -2,7 +2,6 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"storebench/internal/metrics"
@@ -84,9 +83,12 @@ func (r Plan) trialsPart() page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
-	p.Footnote = fmt.Sprintf("Each trial ran the whole workload, scaled to its rate, for %s s, and then a failover. "+
-		"IOPS and throughput are the shares of the volume that it used, and the times are maxima.",
-		formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds))
+	ran := formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds) + " s"
+	if r.Run.Workload.Replicated() {
+		ran += ", and then a failover"
+	}
+	p.Footnote = "Each trial ran the whole workload, scaled to its rate, for " + ran + ". " +
+		"IOPS and throughput are the shares of the volume that it used, and the times are maxima."
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())

@@ -54,8 +54,9 @@ func TestPlanHeadline(t *testing.T) {
 			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
 			"For more This machine ended the search, not the volume.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
-		{"No load is recommended, because the search ended early: see the notes.",
-			func(p *results.Plan) { p.Trials, p.Unfinished = nil, true }},
+		{"INCONCLUSIVE 1,000 msg/s got a PASS, but the search for the capacity is incomplete. " +
+			"Capacity No load is recommended, because the search ended early: it was interrupted.",
+			func(p *results.Plan) { p.Trials, p.Unfinished, p.Notes = nil, true, []string{"it was interrupted"} }},
 		{"No load is recommended, because the trials contradict each other: 1,250 msg/s did worse than 800 msg/s. " +
 			"Rerun while nothing else uses the machine or the volume.",
 			func(p *results.Plan) { p.Trials[1].Factor = 2 }},

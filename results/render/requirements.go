@@ -72,9 +72,6 @@ func (r *Requirements) AssumeObservedLoad() {
 
 // modelNotes returns what the requirements leave out.
 func (r Requirements) modelNotes() (notes []string) {
-	for _, t := range r.Unmodeled {
-		notes = append(notes, fmt.Sprintf("the order does not cover your threshold %s, which only check can evaluate", t))
-	}
 	if t := missedThreshold(r.restartVolumes()[0].Restart, metrics.CrashRecovery); t != nil {
 		notes = append(notes, "check will warn that the start after a crash takes over "+formatEstimate(t.Value))
 	}
@@ -178,6 +175,9 @@ func (r Requirements) page() page.Page {
 	p.Answer.Add("REQUIRED", r.headline())
 	p.Answer.Add("INCOMPLETE", r.Incomplete)
 	p.Answer.Add("Warning", r.Warning)
+	for _, t := range r.Unmodeled {
+		p.Answer.Add("Warning", fmt.Sprintf("The order does not cover your threshold %s, which only check can evaluate.", t))
+	}
 	p.Answer.Add("Cloud", r.describeNoVolume())
 	p.Answer.Add("Why", r.Reasons[0])
 	p.Answer.Add("", r.Reasons[1:]...)

@@ -104,7 +104,7 @@ func TestBrowserFindsDefects(t *testing.T) {
 		{"data-chart=", "data-other=", "empty chart: the page has 0"},
 		{"</main>", `<p style="width: 500px">wide</p></main>`, "overflow: HTML"},
 		{"</style>", ".grid { min-width: 500px; }</style>", "overflow: Latency (ms)"},
-		{"size: yAxisWidth(chart)", "size: 30", "clipped label: 1,000 ms"},
+		{"size: yAxisWidth(chart)", "size: 30", "clipped label: 100 ms"},
 		{`? "clock" : null`, "? null : null", "cursor: "},
 	} {
 		damaged := strings.ReplaceAll(html, tt.good, tt.bad)

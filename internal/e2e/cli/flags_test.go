@@ -278,7 +278,7 @@ func workloadRuns(t *testing.T) []flagRun {
 func concurrencyRuns() []flagRun {
 	const maxLiveRate, liveWriters = 100, 64
 	isEight := func(r checkResult) bool { return r.Concurrency == 8 }
-	return []flagRun{{name: "concurrency", setup: onVolume("--duration=10s", "--fail-fast=false"), flags: []flagCase{
+	return []flagRun{{name: "concurrency", setup: onVolume("--duration=10s", "--fail-fast=false", "--cipher=chacha"), flags: []flagCase{
 		{"--probe=fsync,lastChecksum,WriteFullState", metrics.Fsync, func(r checkResult) bool {
 			return len(r.Steps)-len(r.SkippedSteps()) == 3
 		}},

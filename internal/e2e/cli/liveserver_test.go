@@ -124,7 +124,7 @@ func TestLiveServerWithoutRoot(t *testing.T) {
 			live := share(t, clitest.NewVolume(t))
 			startStockServer(t, test.script, "LIVE="+live, "ETC="+share(t, t.TempDir()))
 			for _, command := range []string{"check", "bench", "plan"} {
-				o := asNobody(t, command, live, "--duration", "20s")
+				o := asNobody(t, command, live, "--duration", "30s")
 				if o.Code != exitTool || !strings.Contains(o.Stderr, test.evidence) {
 					t.Fatalf("%s: exit code %d, want a refusal with %q:\n%s", command, o.Code, test.evidence, o.Stderr)
 				}

@@ -92,7 +92,7 @@ func TestPlanOnThrottledVolume(t *testing.T) {
 	if f := result.Finding(t, "iops_share"); f.Value == nil || *f.Value < 1.5 {
 		t.Errorf("%+v, want a share of the IOPS above 150%%\n%s%s", f, o.Stdout, o.Stderr)
 	}
-	advice := strings.Contains(strings.Join(strings.Fields(o.Stdout), " "), "get a volume with more IOPS")
+	advice := strings.Contains(strings.Join(strings.Fields(o.Stdout), " "), "Use a volume with more IOPS")
 	if c := result.Capacity; c.Recommended == nil || c.Recommended.Consumers != 40 || c.Recommended.Rate > 200 || !advice {
 		t.Errorf("capacity = %+v, want all consumers at a far lower rate, limited by write IOPS\n%s%s", c, o.Stdout, o.Stderr)
 	}

@@ -21,7 +21,7 @@ func TestTerminal(t *testing.T) {
 	}{
 		{"bench", "bench DIR --probe fsync --concurrency 1 --rounds 1", false, []string{"Volume  ", "Result saved"}},
 		{"error", "check DIR/missing", false, []string{"storebench: "}},
-		{"Ctrl-C", "check DIR --profile quick --probe fsync --duration 60s", true, []string{"Workload  ", "Thresholds: ", "Result saved"}},
+		{"Ctrl-C", "check DIR --profile quick --probe fsync --duration 60s", true, []string{"was interrupted", "Result saved"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			shown := onTerminal(t, dir, test.args, "xterm", test.ctrlC)

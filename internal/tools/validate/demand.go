@@ -23,14 +23,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// closeDemandFactor is the factor within which a demand counts as exact.
-const closeDemandFactor = 1.3
-
 func newDemandCmd(r *runner) *cobra.Command {
 	var duration time.Duration
 	cmd := r.command("demand", "Compare the formula and the emulator with the I/O of a real server (root; 3 min per case)",
 		func(context.Context) (cases []testCase, _ error) {
-			expected := fmt.Sprintf("within a factor of %v, or inexact up to %v", closeDemandFactor, workloadtest.MaxDemandFactor)
+			expected := fmt.Sprintf("within a factor of %v", workloadtest.MaxDemandFactor)
 			table, err := workloadtest.DemandCases()
 			for _, c := range table {
 				cases = append(cases, testCase{c.Name, expected, func(ctx context.Context, t trial) (observation, error) {
@@ -46,13 +43,7 @@ func newDemandCmd(r *runner) *cobra.Command {
 // gradeDemand grades the formula and the emulator, given the I/O of a real server.
 func gradeDemand(formula, emulator, server workloadtest.IO) grade {
 	factor := max(formula.Factor(server), emulator.Factor(server))
-	switch {
-	case factor <= closeDemandFactor:
-		return correct
-	case factor <= workloadtest.MaxDemandFactor:
-		return inexact
-	}
-	return wrong
+	return correctIf(factor <= workloadtest.MaxDemandFactor)
 }
 
 // compareDemand runs a workload on the emulator, for as long as the default profile does, and then on real servers.
@@ -76,7 +67,8 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	emulator := workloadtest.NewIO(measured.WriteIOPS, measured.WriteThroughput, measured.ReadThroughput)
 	load := clusterLoad{Workload: c.Workload, duration: duration, steady: true, agedBuckets: true, singleDeliveries: true}
 	server, err := r.measureServerIO(ctx, t, disk, load)
-	observed := fmt.Sprintf("formula %v; emulator %v; real %v", formula, emulator, server)
+	observed := fmt.Sprintf("formula %v; emulator %v; real %v; factors %.2f and %.2f",
+		formula, emulator, server, formula.Factor(server), emulator.Factor(server))
 	return observation{observed, gradeDemand(formula, emulator, server)}, err
 }
 

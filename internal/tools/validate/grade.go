@@ -20,15 +20,12 @@ const (
 
 	falseFail       // a FAIL where exit 0 was due
 	needlessWarning // a WARN where a PASS was due
-	missingWarning  // a PASS where a WARN, and so exit 0, would have been correct
+	missingWarning  // a PASS where a WARN, and so exit 0, was due
 	undecided       // no verdict, or a problem without its full cause
 	pessimistic     // a value that is beyond its tolerance, on the safe side
 	void            // the machine may have caused what the real cluster did
 
-	// These are no misses.
-
-	inexact // within the wider of two tolerances that the case states
-	correct
+	correct // no miss
 )
 
 func (g grade) String() string {
@@ -40,13 +37,9 @@ func (g grade) String() string {
 		undecided:       "undecided",
 		pessimistic:     "pessimistic",
 		void:            "void",
-		inexact:         "inexact",
 		correct:         "ok",
 	}[g]
 }
-
-// isMiss reports whether g is outside of what the case accepts.
-func (g grade) isMiss() bool { return g < inexact }
 
 // correctIf grades a case that has no miss that could be listed.
 func correctIf(expected bool) grade {
@@ -79,6 +72,8 @@ func gradeStatus(status results.Status, want []results.Status) grade {
 		return correct
 	case exitsZero(status) && !slices.ContainsFunc(want, exitsZero):
 		return wrong
+	case status == results.Pass && slices.Contains(want, results.Fail):
+		return wrong
 	case status == results.Pass:
 		return missingWarning
 	case status == results.Warn:
@@ -95,8 +90,6 @@ func gradePromise(status results.Status, real outcome) grade {
 	switch {
 	case real == keptPass:
 		return gradeStatus(status, qualifies)
-	case real == keptWarn && status == results.Pass:
-		return wrong // the servers refute the promise, which is worse than a missing warning
 	case real == keptWarn:
 		return gradeStatus(status, warnOrFail)
 	}

@@ -29,7 +29,7 @@ func TestKnownMissesNameRealCases(t *testing.T) {
 		if n := strings.Count(tables[k.experiment], "\n| "+k.name+" |"); n != 1 {
 			t.Errorf("%s has %d cases with the name %q", k.experiment, n, k.name)
 		}
-		if k.grade == wrong || !k.grade.isMiss() || k.reason == "" {
+		if k.grade == wrong || k.grade == correct || k.reason == "" {
 			t.Errorf("%s, %q: want a reason and a miss that can be listed, got %q and %v", k.experiment, k.name, k.reason, k.grade)
 		}
 	}

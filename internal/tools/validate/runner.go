@@ -112,7 +112,7 @@ func (r *runner) run(ctx context.Context, experiment string, cases []testCase, o
 			case isKnown:
 				result = fmt.Sprintf("known, %s: %s", result, reason)
 				known++
-			case a.grade.isMiss():
+			case a.grade != correct:
 				result = "**" + result + "**"
 				failed++
 			}

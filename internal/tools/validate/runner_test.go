@@ -18,7 +18,6 @@ func TestRunnerFailsUnlessAMissIsKnown(t *testing.T) {
 	}
 	cases := []testCase{
 		fixed("right", correct, nil),
-		fixed("tolerated", inexact, nil),
 		fixed("known", needlessWarning, nil),
 		fixed("unlisted", needlessWarning, nil),
 		fixed("worse", falseFail, nil),
@@ -40,7 +39,6 @@ func TestRunnerFailsUnlessAMissIsKnown(t *testing.T) {
 		wantErr bool
 	}{
 		{"right", 2, "| right | 2 | A | B | ok |\n", false},
-		{"tolerated", 1, "| B | inexact |\n", false},
 		{"known", 1, "| B | known, needless WARN: Noise. |\n", false},
 		{"known|unlisted", 1, "| B | **needless WARN** |\n", true},
 		{"worse", 1, "| B | **false FAIL** |\n", true},
@@ -76,7 +74,7 @@ func TestOnlyFuzzTimeExpired(t *testing.T) {
 
 func TestGradeDemand(t *testing.T) {
 	server := workloadtest.IO{IOPS: 100}
-	for iops, want := range map[float64]grade{66: wrong, 70: inexact, 80: correct, 130: correct, 140: inexact, 151: wrong} {
+	for iops, want := range map[float64]grade{66: wrong, 70: correct, 140: correct, 151: wrong} {
 		other := workloadtest.IO{IOPS: iops}
 		ofFormula := gradeDemand(other, server, server)
 		ofEmulator := gradeDemand(server, other, server)

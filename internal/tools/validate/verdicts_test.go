@@ -19,7 +19,8 @@ func TestVerdictGrade(t *testing.T) {
 		"wrong cause":      {verdictCase{want: fail}, results.Fail, false, wrong},
 		"false FAIL":       {verdictCase{want: pass}, results.Fail, true, falseFail},
 		"needless warning": {verdictCase{want: pass}, results.Warn, true, needlessWarning},
-		"missing warning":  {verdictCase{want: warnOrFail}, results.Pass, true, missingWarning},
+		"missing warning":  {verdictCase{want: warn}, results.Pass, true, missingWarning},
+		"pass of a fault":  {verdictCase{want: neverPass}, results.Pass, true, wrong},
 		"no verdict":       {verdictCase{want: fail}, results.Inconclusive, false, undecided},
 	} {
 		if got := tt.verdictCase.grade(tt.status, tt.explained); got != tt.want {
