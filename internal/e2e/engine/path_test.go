@@ -30,7 +30,7 @@ func everyProbe(t *testing.T) map[string][]string {
 		"check": {"--profile", profile, "--stored", "4MiB", "--precondition"},
 		"bench": {
 			"--profile", profile, "--stored", "2MiB", "--probe", strings.Join(others, ","),
-			"--concurrency", "2", "--rounds", "1", "--duration", "4s",
+			"--concurrency", "2", "--rounds", "1", "--duration", "30s",
 		},
 	}
 }

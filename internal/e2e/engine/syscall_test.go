@@ -32,7 +32,7 @@ func traceProbe(t *testing.T, calls, probe string, flags ...string) ([]string, m
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.json")
 	lines := trace(t, calls, append([]string{
-		"bench", clitest.NewVolume(t), "--probe", probe, "--concurrency", "1", "--rounds", "1", "--duration", "2.1s",
+		"bench", clitest.NewVolume(t), "--probe", probe, "--concurrency", "1", "--rounds", "1", "--duration", "3s",
 		"-o", file,
 	}, flags...)...)
 	return lines, clitest.ReadResult(t, file).Rounds

@@ -33,7 +33,7 @@ type fioCase struct {
 }
 
 var fioCases = []fioCase{
-	{name: "plain disk", turns: 36, writes: 1000, duration: "2.1s"},
+	{name: "plain disk", turns: 36, writes: 1000, duration: "3s"},
 	// strace adds the same delay to both programs. A tmpfs adds no noise of its own.
 	{name: "fdatasync of 10 ms", dir: "/dev/shm", turns: 15, writes: 100, duration: "3.5s", wrapper: []string{
 		"strace", "-f", "-qq", "-o", "/dev/null", "--seccomp-bpf", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_exit=10000", "--",
