@@ -313,7 +313,7 @@ func TestDefinitionFiles(t *testing.T) {
 			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB", "", exitPass,
 			[]string{"Warning The streams reserve 30.0 GiB with max_bytes, counting every replica, and max_file of account APP is 20.0 GiB"},
 		},
-		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", exitPass, []string{"holds the stream. Why"}},
+		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", exitPass, []string{"hold the stream. Why"}},
 		{"--nats-config store-dir-variable.conf", "--sync always", exitPass, nil},
 		// The first stream stays below its limit per subject. The second reaches it, and its order names the fix.
 		{"--profile unreached-limit.yaml", "", exitPass, []string{"1 stream (R1)"}},

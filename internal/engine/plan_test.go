@@ -129,7 +129,7 @@ func TestPlanWithFixedCosts(t *testing.T) {
 		"elections fail": {iops: 3000, electionPerAsset: 0.1, want: results.Fail, maxTrials: 4,
 			text: "none passed, down to 1 msg/s of 1 KiB with 4 streams and 43 consumers."},
 		"elections warn": {iops: 3000, electionPerAsset: 0.05, want: results.Warn, maxTrials: 6,
-			text: "and 43 consumers. Limit: "},
+			text: "and 43 consumers. At 1 msg/s, election"},
 		"the store does not fit": {iops: 3000, stored: 1 << 40, want: results.Fail, text: "No load is recommended: "},
 	} {
 		v := gp3Volume()

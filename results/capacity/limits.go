@@ -75,7 +75,7 @@ func contradiction(ascending []Trial) []Load {
 }
 
 // estimateLimit returns the msg/s at which the volume would fail. Each trial gives an estimate; see
-// Trial.Growth. The result is their median, but no more than a rate that failed and no less than c.Limit. It is
+// Trial.Growth. The result is their median, but no less than c.Limit. It is
 // 0 if no trial has an estimate.
 func (c *Capacity) estimateLimit() float64 {
 	var rates []float64
@@ -88,9 +88,6 @@ func (c *Capacity) estimateLimit() float64 {
 		return 0
 	}
 	estimate := units.RoundDown(measure.Median(rates))
-	if _, failed := Bracket(c.Trials, results.Fail); failed != nil {
-		estimate = min(estimate, failed.Rate)
-	}
 	if c.Limit != nil {
 		return max(estimate, c.Limit.Rate)
 	}

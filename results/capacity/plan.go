@@ -19,7 +19,7 @@ type Capacity struct {
 	Limit        *Load `json:"limit"`
 	LimitAtLeast bool  `json:"limit_at_least"`
 	// MachineLimit is the resource of the machine that ran out before the volume failed, if one did.
-	// EstimatedLimit is then the volume's limit in msg/s, extrapolated from the trials.
+	// If every trial passed, EstimatedLimit is then the volume's limit in msg/s, extrapolated from them.
 	MachineLimit   measure.Resource `json:"machine_limit,omitempty"`
 	EstimatedLimit float64          `json:"estimated_limit,omitempty"`
 
@@ -88,7 +88,8 @@ func searchResult(plan *results.Plan, trials []Trial) *Capacity {
 	if sustainedEveryLoad {
 		c.MachineLimit = plan.MachineLimit
 	}
-	if c.MachineLimit != "" {
+	_, notPassed := Bracket(trials, results.Warn)
+	if c.MachineLimit != "" && notPassed == nil { // a trial that did not pass is better evidence than an extrapolation
 		c.EstimatedLimit = c.estimateLimit()
 	}
 	return c

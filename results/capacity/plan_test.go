@@ -70,7 +70,7 @@ func TestOfPlan(t *testing.T) {
 		{"a slow election on a busy device", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.95) },
 			results.Pass, []float64{1600, 2000, 0}, ""},
 		{"a slow election on busy CPUs", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.5) },
-			results.Pass, []float64{1600, 1600, 2500}, ""},
+			results.Pass, []float64{1600, 1600, 0}, ""},
 		{"a miss next to a pass", func(p *results.Plan) { addElection(t, &p.Trials[2].Run, 0.1, 0.9) },
 			results.Pass, []float64{1000, 2000, 0}, ""},
 		{"a miss far below a pass", func(p *results.Plan) { addElection(t, &p.Check, 0.1, 0.9) },
@@ -82,7 +82,7 @@ func TestOfPlan(t *testing.T) {
 		{"a trial that ran in part", func(p *results.Plan) {
 			step := &p.Trials[1].Run.Steps[0]
 			step.Fraction, step.LimitedBy = .5, measure.ResourceMemory
-		}, results.Pass, []float64{1600, 1600, 2500}, ""},
+		}, results.Pass, []float64{1600, 1600, 0}, ""},
 		{"a hang during the trials", func(p *results.Plan) { p.Incidents = []results.Incident{{Kind: results.Stalled}} },
 			results.Fail, []float64{0, 0, 0}, evaluate.RuleIncident},
 		{"not durable", func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable },

@@ -78,6 +78,7 @@ func (r Check) page(figures *chartSet) page.Page {
 	p.Answer.Add("Baseline", r.describeGate())
 	p.Answer = slices.Concat(p.Answer, r.explain().lines(), assumptionLines(r.Run.Assumptions))
 	p.Scope = r.header()
+	p.Scope.Add("Delivers", r.describeVolumeRates())
 
 	latency := withTitle(r.latencyPart(), "Latency (ms)", "operation")
 	servers := r.serversPart()

@@ -326,10 +326,9 @@ func (r Check) marginsPart() page.Part {
 		p.RowStatus = append(p.RowStatus, outcome.Status().String())
 		p.Headroom = append(p.Headroom, margin)
 	}
-	if r.Verdict.Has(evaluate.RuleSpace) {
-		required, available := evaluate.Space(r.Run)
-		add(evaluate.Failed, available/required, "free space", formatValue(available, units.Bytes),
-			">= "+formatValue(required, units.Bytes))
+	if required, available := evaluate.Space(r.Run); required > 0 && r.Run.Volume.SizeKnown() {
+		space := r.spaceRow()
+		add(space.outcome, available/required, space.title, space.result, space.threshold)
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(r.Verdict.Deciding()), evaluate.BySeverity) {
 		margin, known := f.Margin()

@@ -243,7 +243,7 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 func TestRowHasBothLevels(t *testing.T) {
 	text := output(t, NewCheck(sharedFile(t, "../../docs/samples/slow.json.zst").Check), "text")
 	checkContains(t, strings.Join(strings.Fields(text), " "),
-		"< 100% (fails at 150%)", "Headroom: none. With the same streams, warnings start by about", "(threshold < 150%)")
+		"< 100% (fails at 150%)", "Headroom: none. With the same streams, warnings start near", "(threshold < 150%)")
 }
 
 func TestFreeSpaceHasARow(t *testing.T) {

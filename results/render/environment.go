@@ -41,6 +41,10 @@ func environment(run *results.Run) (lines page.Lines) {
 		lines.Add("volume", withDetail(v.Path, strings.Join(v.MountOptions, ",")))
 		lines.Add("durability", v.Durability.State.Label()+withPrefix(": ", durabilityReason(v.Durability)))
 		lines.Add("writeback", describeWriteback(run.Host.Writeback))
+		if v.QueueKnown() {
+			lines.Add("queue", fmt.Sprintf("%d requests of %s, writeback throttling: %t",
+				v.Device.QueueDepth, formatBytes(int64(v.Device.MaxRequest)), v.Device.ThrottlesWriteback))
+		}
 		lines.Add("cluster", describeTestCluster(run))
 	}
 	lines.Add("host", describeHost(run.Host))

@@ -31,12 +31,15 @@ var resourceNames = map[metrics.Metric]string{
 	metrics.WarmupWait:         "warm-up wait",
 }
 
-// describeHeadroom returns a text such as "at most 3.00× (an estimate). With the same streams, warnings start by
-// about 3,000 msg/s (throughput)". It is an upper bound, because a latency can grow faster than the rate, and a server
-// can run out of CPUs. describeHeadroom returns "" if the run has no headroom.
+// describeHeadroom returns a text such as "at most 3.00× (an estimate). With the same streams, warnings start near
+// 3,000 msg/s (throughput), or earlier". It is an upper bound, because a latency can grow faster than the rate, and a server
+// can run out of CPUs. describeHeadroom returns "" if the run has no headroom, and a lower load may not help.
 func (r Check) describeHeadroom() string {
 	h := r.Verdict.Headroom
-	if h == nil {
+	switch {
+	case h == nil && r.missedUnderLoad():
+		return "unknown. storebench plan finds the load that this volume sustains."
+	case h == nil:
 		return ""
 	}
 	misses := "warnings"
@@ -60,7 +63,17 @@ func (r Check) describeHeadroom() string {
 	if h.Ratio < 1 {
 		summary = "none"
 	}
-	return fmt.Sprintf("%s. With the same streams, %s start by about %s (%s).", summary, misses, rates, resource)
+	return fmt.Sprintf("%s. With the same streams, %s start near %s (%s), or earlier.", summary, misses, rates, resource)
+}
+
+// missedUnderLoad reports whether the most severe problem of a volume is a threshold that a lower load may pass.
+func (r Check) missedUnderLoad() bool {
+	problems := r.Verdict.Problems()
+	if len(problems) == 0 || r.Run.ChecksCluster() {
+		return false
+	}
+	f := problems[0]
+	return isFault(f) && (f.AboutClients() || f.AboutShortage())
 }
 
 func (r Check) remainsAtAnyLoad(f evaluate.Finding) bool { return !evaluate.DependsOnLoad(r.Run, f) }
@@ -98,8 +111,8 @@ var machineLimitNames = map[measure.Resource]string{
 
 // machineLimitFixes has the way to run more of a workload, for each resource in machineLimitNames.
 var machineLimitFixes = map[measure.Resource]string{
-	measure.ResourceCPUs:      "use a machine with more CPUs",
-	measure.ResourceMemory:    "use a machine with more memory",
+	measure.ResourceCPUs:      "rerun on a machine with more CPUs",
+	measure.ResourceMemory:    "rerun on a machine with more memory",
 	measure.ResourceSpace:     "use a volume with more free space",
 	measure.ResourceSetupTime: "check fewer consumers",
 }

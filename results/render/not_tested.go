@@ -55,12 +55,17 @@ func (r Check) volumeNotTested() []string {
 	if !run.Profile.Soak {
 		items = append(items, "burst credits")
 	}
-	if run.TestCluster == nil {
+	if !ranTestCluster(run) {
 		items = append(items, "a cluster")
 	} else {
 		items = append(items, "network")
 	}
 	return append(items, run.Workload.NotCovered()...)
+}
+
+// ranTestCluster reports whether the step of the test cluster ran. A failure can end a run before it.
+func ranTestCluster(run *results.Run) bool {
+	return run.TestCluster != nil && len(run.Rounds.OfStep(run.StepOf(metrics.PublishAck).Name)) > 0
 }
 
 // startupNotTested lists the start-up times that a run lacks.
@@ -141,7 +146,7 @@ func volumeCaveats(run *results.Run) []string {
 	if !hasBlockDevice {
 		items = append(items, "causes below the file system: this volume has no block device in /proc/diskstats")
 	}
-	if run.TestCluster != nil {
+	if ranTestCluster(run) {
 		return append(items,
 			"the network between servers: the 3-node test cluster ran on this machine and shared its CPUs")
 	}

@@ -143,12 +143,15 @@ func (r Plan) describeCapacity() string {
 	default:
 		text = "Recommended load: " + describeLoad(r.Run.Workload, *c.Recommended) + "."
 	}
+	if above := r.trialAboveRecommended(); above != nil && above.Bottleneck != nil {
+		text += fmt.Sprintf(" At %s, %s.", formatRate(above.Rate), describe(above.Run, *above.Bottleneck).titleWithValue())
+	}
 	if r.limitedByMachine() {
 		text += " " + r.describeMachineLimit()
 	}
 	switch {
 	case c.EstimatedLimit > 0:
-		text += fmt.Sprintf(" The volume would fail at roughly %s, extrapolated from the trials.",
+		text += fmt.Sprintf(" By extrapolation, the volume would fail at roughly %s, and warn well before.",
 			formatRate(c.EstimatedLimit))
 	case c.Limit != nil && c.LimitAtLeast:
 		text += fmt.Sprintf(" Limit: at least %s.", formatRate(c.Limit.Rate))
@@ -183,14 +186,17 @@ func (r Plan) describeMachineLimit() string {
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
 
-// describeUpgrade states what would raise the recommended load. It returns "" if that load is below the workload, for
-// which the check has the fix, or if the trials do not show what would.
+// describeUpgrade states what would raise the recommended load. It returns "" if the trials do not show that, or if
+// the workload missed a threshold, for which the check has the fix.
 func (r Plan) describeUpgrade() string {
 	c := r.Capacity
-	workloadFits := c.Recommended != nil && c.Recommended.Factor >= 1
+	if c.Recommended == nil {
+		return ""
+	}
+	workloadMissed := c.Recommended.Factor < 1 && r.Verdict.Status != results.Inconclusive
 	above := r.trialAboveRecommended()
 	switch {
-	case !workloadFits:
+	case workloadMissed:
 		return ""
 	case above != nil && above.Bottleneck != nil:
 		return fmt.Sprintf("%s needs %s.", formatRate(above.Rate), bottleneckUpgrade(above))

@@ -44,14 +44,14 @@ func TestPlanHeadline(t *testing.T) {
 		want   string
 		change func(*results.Plan)
 	}{
-		{recommended + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 741 IOPS and 26.2 MB/s",
+		{recommended + "At 1,250 msg/s, share of IOPS: 111% (threshold < 100%). " + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 741 IOPS and 26.2 MB/s",
 			func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
-			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
+			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
 			"For more This machine ended the search, not the volume.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
-			"The volume would fail at roughly 4,400 msg/s, extrapolated from the trials. " +
+			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
 			"For more This machine ended the search, not the volume.",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"INCONCLUSIVE 1,000 msg/s got a PASS, but the search for the capacity is incomplete. " +
@@ -64,7 +64,7 @@ func TestPlanHeadline(t *testing.T) {
 			func(p *results.Plan) { p.Check.Incidents = []results.Incident{{Kind: results.Interrupted}} }},
 		{"No load is recommended: the volume is not durable.",
 			func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable }},
-		{recommended + limit + "For more 1,200 msg/s needs a volume with at least 928 IOPS and 212 MB/s.",
+		{limit + "For more 1,200 msg/s needs a volume with at least 928 IOPS and 212 MB/s.",
 			func(p *results.Plan) {
 				run := groupsRun(t)
 				run.Workload.Streams[0].Rate = 900
@@ -116,5 +116,5 @@ func TestCheckShowsHeadroom(t *testing.T) {
 // A run that warns of the idle volume does not claim that warnings only start at a higher rate.
 func TestHeadroomBesideWarning(t *testing.T) {
 	run := runtest.ReadFile(t, "../testdata/corpus/fsync-15ms.json.zst").Check
-	checkContains(t, NewCheck(run).describeHeadroom(), "further warnings start by about")
+	checkContains(t, NewCheck(run).describeHeadroom(), "further warnings start near")
 }

@@ -223,7 +223,7 @@ func (r Requirements) headline() string {
 		millis := quantityUnits[volumetype.FsyncLatency]
 		amounts = append(amounts, "a median fsync latency of at most "+millis.amount(latency))
 	}
-	text := page.JoinNames(amounts) + ", on a server that holds " + r.describeStreams() + "."
+	text := page.JoinNames(amounts) + ", on " + r.describeServers() + " " + r.describeStreams() + "."
 	switch {
 	case r.SizeKnown:
 	case r.coversStore():
@@ -238,6 +238,19 @@ func (r Requirements) headline() string {
 		text += " If the R1 streams are spread over several servers, plan each for only its own streams."
 	}
 	return text
+}
+
+// describeServers returns the servers that each need a volume, and the verb that introduces their streams.
+func (r Requirements) describeServers() string {
+	replicas := r.Workload.Streams[0].Replicas
+	differs := func(g workload.StreamGroup) bool { return g.Replicas != replicas }
+	switch {
+	case r.Server != "" || !r.Workload.Replicated():
+		return "a server that holds"
+	case slices.ContainsFunc(r.Workload.Streams, differs):
+		return "each server that holds"
+	}
+	return fmt.Sprintf("each of %d servers that hold", replicas)
 }
 
 // describeStreams returns the streams that a server is assumed to hold, such as "all 12 streams".

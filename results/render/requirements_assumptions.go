@@ -81,9 +81,10 @@ func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) assum
 		return assumption{}
 	}
 	return assumption{
-		text: "the device limits its queue of writes, which check verifies; otherwise " +
+		text: "writeback throttling, a Linux setting that you can turn on; without it, " +
 			describeRequiredRates(withLongQueue),
-		hint: "a device limits its queue of writes if it throttles writeback (wbt_lat_usec) or queues at most 32 MiB",
+		hint: "writeback throttling is on if /sys/block/DEVICE/queue/wbt_lat_usec is above 0, and writing -1 there " +
+			"turns it on; a queue of at most 32 MiB does as well",
 	}
 }
 

@@ -121,7 +121,7 @@ func (r Requirements) describeSteadyNeed(n decidingNeed) string {
 	}
 	switch {
 	case share < 1:
-		return fmt.Sprintf("%s, which may use %s of the volume; bursts need the rest", load, percent)
+		return fmt.Sprintf("%s, at most %s of what the volume delivers; bursts need the rest", load, percent)
 	case share > 1:
 		return fmt.Sprintf("%s, which may be %s of what the volume has", load, percent)
 	}

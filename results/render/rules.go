@@ -19,7 +19,7 @@ var reducedLoadReasons = map[evaluate.Reason]string{
 	evaluate.FsyncsQueue:     "messages wait for fsyncs, which queue under the whole load",
 	evaluate.SemaphoreQueues: "the whole load may queue for the small I/O semaphore",
 	evaluate.NoSpareCapacity: "the volume was not shown to have spare capacity for the whole load",
-	evaluate.LatencyMayGrow:  "the latency would miss a threshold if it grew with the load",
+	evaluate.LatencyMayGrow:  "under the whole load, the latency may miss a threshold",
 }
 
 // describeRule describes the finding of a rule about the run as a whole.
