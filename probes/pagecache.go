@@ -1,7 +1,6 @@
 package probes
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -27,23 +26,21 @@ func evictDir(dir string) (*measure.Cache, error) {
 
 // evictFiles is evictDir for the files that match, given their path and size.
 func evictFiles(dir string, match func(path string, size int64) bool) (*measure.Cache, error) {
-	cache := &measure.Cache{}
+	var paths []string
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
 		info, err := entry.Info()
-		if err != nil || !match(path, info.Size()) {
-			return err
+		if err == nil && match(path, info.Size()) {
+			paths = append(paths, path)
 		}
-		fileCache, err := volume.EvictFile(path)
-		cache = cache.Plus(fileCache)
 		return err
 	})
-	if errors.Is(err, volume.ErrNotSupported) {
-		cache.Unknown = volume.EvictionUnsupported
-		return cache, nil
+	if err != nil {
+		return nil, fmt.Errorf("list the files to evict: %w", err)
 	}
+	cache, err := volume.EvictFiles(paths...)
 	if err != nil {
 		return nil, fmt.Errorf("drop the page cache: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
 	"storebench/probes/internal/blocking"
 	"storebench/profiles/workload"
@@ -198,7 +199,7 @@ func (s *blockSample) release(block sampleBlock, queue chan sampleBlock) (*measu
 	if queue != s.cold {
 		return &measure.Cache{}, nil
 	}
-	return evictBlock(block.path)
+	return volume.EvictFiles(block.path)
 }
 
 // load waits for the next block of a queue, and loads it. It is safe for concurrent use. Once the emulator is

@@ -140,26 +140,13 @@ func (s *emulatedStream) fillOld(ctx context.Context, filler *prefiller) error {
 // evictColdBlocks evicts the blocks of the store in dir from the page cache. It keeps the oldest block, which
 // a running server has long had in memory.
 func (p *prefiller) evictColdBlocks(dir string) error {
-	for i, path := range writeback.Blocks(dir) {
-		if i == 0 {
-			continue
-		}
-		cache, err := evictBlock(path)
-		p.addEviction(cache)
-		if err != nil {
-			return err
-		}
+	blocks := writeback.Blocks(dir)
+	if len(blocks) < 2 {
+		return nil
 	}
-	return nil
-}
-
-// evictBlock is volume.EvictFile, except that a system without eviction is noted in the result instead of failing.
-func evictBlock(path string) (*measure.Cache, error) {
-	cache, err := volume.EvictFile(path)
-	if errors.Is(err, volume.ErrNotSupported) {
-		return &measure.Cache{Unknown: volume.EvictionUnsupported}, nil
-	}
-	return cache, err
+	cache, err := volume.EvictFiles(blocks[1:]...)
+	p.addEviction(cache)
+	return err
 }
 
 // fillNew stores the messages that are not written back at the start, and loads the oldest and the newest

@@ -98,7 +98,7 @@ func readsAreCounted(t *testing.T) bool {
 	}
 	defer f.Close()
 	_, writeErr := f.Write(make([]byte, 1<<20))
-	_, evictErr := volume.EvictFile(path)
+	_, evictErr := volume.EvictFiles(path)
 	before := linux.Host.StorageIO().Read
 	data, readErr := os.ReadFile(path)
 	if err := errors.Join(writeErr, evictErr, readErr); err != nil {
