@@ -66,19 +66,14 @@ type SemaphoreEffect struct {
 	Outcome      SemaphoreOutcome
 }
 
-// Doubled reports whether the mean latency is at least MinSemaphoreFactor times as long with the small size.
-func (e SemaphoreEffect) Doubled() bool {
-	return e.Small.Mean != nil && e.Large.Mean != nil && *e.Small.Mean >= MinSemaphoreFactor**e.Large.Mean
-}
-
-// Queued reports whether the semaphore doubled the mean latency, however short that is. Every round must be slower,
-// and the wait for the semaphore must explain at least half of the increase.
-func (e SemaphoreEffect) Queued() bool {
-	if !e.Doubled() || e.Small.SemaphoreWait == nil {
-		return false
+// AddedLatency returns the seconds by which the small size raised the mean latency, as far as its wait for the
+// semaphore explains that. It is 0 if a value is unknown.
+func (e SemaphoreEffect) AddedLatency() float64 {
+	if e.Small.Mean == nil || e.Large.Mean == nil || e.Small.SemaphoreWait == nil {
+		return 0
 	}
-	increase := *e.Small.Mean - *e.Large.Mean
-	return e.Small.AlwaysSlowerThan(e.Large) && *e.Small.SemaphoreWait >= increase/2
+	increase := max(0, *e.Small.Mean-*e.Large.Mean)
+	return min(increase, *e.Small.SemaphoreWait)
 }
 
 // Tables returns the results of each probe of a benchmark.
@@ -298,28 +293,22 @@ func semaphoreOutcome(small, large Row) SemaphoreOutcome {
 // muchSlower reports whether latency a exceeds b by enough to matter.
 func muchSlower(a, b float64) bool { return a >= MinSemaphoreFactor*b && a-b >= MinSemaphoreDelay }
 
-// compareEffects orders effects by outcome, and then by how much longer the mean latency is with
-// the small semaphore. A timeout is the longest. Among irrelevant effects, one that doubled the latency is larger
-// than one that did not, so that the noise of a slow operation does not hide the queue of a fast one.
+// compareEffects orders effects by outcome, and then by how much longer the mean latency is with the small
+// semaphore. A timeout is the longest. An irrelevant effect counts only its AddedLatency, so that the noise of an
+// operation that did not wait does not hide the queue of another.
 func compareEffects(a, b SemaphoreEffect) int {
 	outcomes := []SemaphoreOutcome{SemaphoreIrrelevant, SemaphoreInconclusive, SemaphoreMatters}
 	delay := func(e SemaphoreEffect) float64 {
-		if e.Small.incomplete() || e.Small.Mean == nil || e.Large.Mean == nil {
+		switch {
+		case e.Outcome == SemaphoreIrrelevant:
+			return e.AddedLatency()
+		case e.Small.incomplete() || e.Small.Mean == nil || e.Large.Mean == nil:
 			return math.Inf(1)
 		}
 		return *e.Small.Mean - *e.Large.Mean
 	}
 	byOutcome := slices.Index(outcomes, a.Outcome) - slices.Index(outcomes, b.Outcome)
-	clarity := func(e SemaphoreEffect) int {
-		switch {
-		case e.Outcome != SemaphoreIrrelevant || !e.Doubled():
-			return 0
-		case e.Queued():
-			return 2
-		}
-		return 1
-	}
-	return cmp.Or(byOutcome, clarity(a)-clarity(b), cmp.Compare(delay(a), delay(b)))
+	return cmp.Or(byOutcome, cmp.Compare(delay(a), delay(b)))
 }
 
 // MostAffected returns the largest effect of the size of the I/O semaphore, or nil if no probe was measured

@@ -43,9 +43,7 @@ func (r Bench) answer() (lines page.Lines) {
 			lines.Add("Partial", r.describeCoverage())
 		}
 		lines.Add("CPUs", r.cpuConclusion())
-		if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return usesSemaphore(c.Settings) }) {
-			lines.Add("Next", "To test whether the I/O semaphore size matters, add `--io-semaphore 4,4096`.")
-		}
+		lines.Add("Next", r.nextSteps())
 	}
 	if peak, ok := r.Rounds.Readings(metrics.CatchupMemory).Peak(); ok {
 		lines.Add("Memory", "A server took up to "+formatValue(*peak.Value, units.Bytes)+" during a catch-up.")
@@ -55,6 +53,15 @@ func (r Bench) answer() (lines page.Lines) {
 			fmt.Sprintf("CPU contention %.0f%% of the time inflated latencies: rerun on an idle host.", 100*cpu.Lost))
 	}
 	return lines
+}
+
+// nextSteps returns the commands that answer what a benchmark of one semaphore size leaves open.
+func (r Bench) nextSteps() string {
+	text := "A benchmark has no verdict: `storebench check` shows whether the volume is fast enough."
+	if slices.ContainsFunc(r.Cells, func(c results.Cell) bool { return usesSemaphore(c.Settings) }) {
+		text += " To test whether the I/O semaphore size matters, add `--io-semaphore 4,4096`."
+	}
+	return text
 }
 
 // fault returns how the volume failed, and whether it did. Wrong data takes precedence.
@@ -106,7 +113,7 @@ func (r Bench) latencyConclusion() string {
 	case len(r.Cells) == 1:
 		text = fmt.Sprintf("The latency of %s is %s.", name, latency)
 	case !slowest.CPUBound() && r.cpuConclusion() != "":
-		text = fmt.Sprintf("Of what the CPUs did not limit, %s is the slowest: %s.", name, latency)
+		text = fmt.Sprintf("The slowest operation that the volume limits is %s: %s.", name, latency)
 	default:
 		text = fmt.Sprintf("The slowest is %s: %s.", name, latency)
 	}
@@ -127,24 +134,21 @@ func (r Bench) semaphoreConclusion(effect capacity.SemaphoreEffect) string {
 	}
 	latencyName := withDetail("the mean latency of "+benchTitle(t), cellName(t, effect.Small, "semaphore"))
 	evidence := fmt.Sprintf("%s is %s, and %s", latencyName, describeMean(effect.Small), describeMean(effect.Large))
-	const (
-		inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
-		notRepeated  = ", but the rounds show no repeated wait for the semaphore."
-	)
+	const inconclusive = "Whether the I/O semaphore size matters is inconclusive: "
 	switch {
 	case effect.Small.Latency.Count == 0:
 		return inconclusive + "cells of " + benchTitle(t) + " were not measured."
 	case effect.Outcome == capacity.SemaphoreInconclusive:
-		return inconclusive + evidence + notRepeated + " More `--rounds` may decide it."
+		return inconclusive + evidence +
+			", but the rounds show no repeated wait for the semaphore. More `--rounds` may decide it."
 	case effect.Outcome == capacity.SemaphoreMatters:
 		return "The I/O semaphore size matters: " + evidence + "."
-	case effect.Queued():
-		return "A small I/O semaphore adds latency, but too little to delay Raft: " + evidence + "."
-	case effect.Doubled():
-		return "The I/O semaphore size had no clear effect: " + evidence + notRepeated
+	case effect.AddedLatency() > 0:
+		return fmt.Sprintf("The I/O semaphore size matters little on this volume: waiting for it added at most %s ms. %s.",
+			formatMillis(effect.AddedLatency()), capitalize(evidence))
 	}
-	return fmt.Sprintf("An I/O semaphore of %d in place of %d did not double any mean latency %s.",
-		effect.Small.Semaphore, effect.Large.Semaphore, r.semaphoreLoads())
+	return fmt.Sprintf("The I/O semaphore size had no effect %s: waiting for it made no operation slower.",
+		r.semaphoreLoads())
 }
 
 // semaphoreAdvice recommends a value for max_concurrent_io.

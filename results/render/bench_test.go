@@ -71,17 +71,19 @@ func TestBenchHeadline(t *testing.T) {
 		"a short queue, beside larger noise": {both, cells{
 			{1, 4}: votes(0, 500*ms, 900*ms), {1, 4096}: votes(0, 600*ms, 500*ms),
 			{128, 4}: votes(127*ms, 130*ms, 134*ms), {128, 4096}: votes(0, 47*ms, 49*ms),
-		}, "", "Result A small I/O semaphore adds latency, but too little to delay Raft: the mean latency of " +
-			"vote write (concurrency 128) is 132 ms with 4, and 48.0 ms with 4096. Advice Keep"},
+		}, "", "Result The I/O semaphore size matters little on this volume: waiting for it added at most 84.0 ms. " +
+			"The mean latency of vote write (concurrency 128) is 132 ms with 4, and 48.0 ms with 4096. Advice Keep"},
+		"a queue that does not double the latency, beside noise that does": {both, cells{
+			{1, 4}: votes(0, 3*ms, 3*ms), {128, 4}: votes(35*ms, 36*ms, 38*ms), {128, 4096}: votes(0, 20*ms, 24*ms),
+		}, "", "Result The I/O semaphore size matters little on this volume: waiting for it added at most 15.0 ms. " +
+			"The mean latency of vote write (concurrency 128)"},
 		"slower without a wait": {both, cells{{1, 4}: votes(0, 3*ms, 3*ms)}, "",
-			"Result The I/O semaphore size had no clear effect: the mean latency of vote write (concurrency 1) is 3.00 ms"},
-		"slower in one round": {both, cells{{128, 4}: votes(4*ms, ms, 9*ms)}, "",
-			"Result The I/O semaphore size had no clear effect"},
-		"no effect": {both, nil, "",
-			"Result An I/O semaphore of 4 in place of 4096 did not double any mean latency at concurrency 1 and 128."},
+			"Result The I/O semaphore size had no effect at concurrency 1 and 128"},
+		"a wait that is no slower": {both, cells{{128, 4}: votes(ms/2, ms, ms)}, "",
+			"Result The I/O semaphore size had no effect at concurrency 1 and 128"},
 		"one size": {one, cells{{128, 4096}: votes(0, 47*ms, 49*ms)}, "",
 			"Result The slowest is vote write (concurrency 128): 48.0 ms on average, and at most 49.0 ms. " +
-				"With concurrency 1, the mean is 1.00 ms. Next To test"},
+				"With concurrency 1, the mean is 1.00 ms. Next A benchmark has no verdict: `storebench check`"},
 		"one size, within the spread": {one, cells{{128, 4096}: votes(0, ms, 3*ms)}, "",
 			"Result The slowest is vote write (concurrency 128): 2.00 ms on average, and at most 3.00 ms. Next"},
 		"a missing cell": {one, cells{{128, 4096}: nil}, "",
@@ -156,7 +158,7 @@ func TestBenchLeadsWithTheDecidingChart(t *testing.T) {
 	})
 	checkOneOpenChart(t, NewBench(&oneSize), "vote write: latency by percentile")
 	checkContains(t, quietOutput(t, NewBench(&oneSize)),
-		"Of what the CPUs did not limit, vote write (concurrency 64) is the slowest: 170 ms on average")
+		"The slowest operation that the volume limits is vote write (concurrency 64): 170 ms on average")
 }
 
 func TestBenchWarnsOfCPUContention(t *testing.T) {
