@@ -181,7 +181,7 @@ func (r Plan) trialAboveLimit() *capacity.Trial {
 func (r Plan) describeMachineLimit() string {
 	resource := machineLimitNames[r.Capacity.MachineLimit]
 	if limited := r.trialAboveLimit(); limited != nil {
-		return fmt.Sprintf("The trial at %s was limited by %s.", formatRate(limited.Rate), resource)
+		return fmt.Sprintf("The trial at %s was limited by %s, so the volume may sustain more.", formatRate(limited.Rate), resource)
 	}
 	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
 }
@@ -200,11 +200,10 @@ func (r Plan) describeUpgrade() string {
 		return ""
 	case above != nil && above.Bottleneck != nil:
 		return fmt.Sprintf("%s needs %s.", formatRate(above.Rate), bottleneckUpgrade(above))
-	case !r.limitedByMachine():
+	case !r.limitedByMachine() || c.Recommended.Factor < 1: // the check's fix says how to test the workload
 		return ""
 	}
-	return "This machine ended the search, not the volume. For the volume that a higher rate needs, " +
-		"run `storebench plan --requirements` with that rate."
+	return "Run `storebench plan --requirements` with a higher rate to get the volume that it needs."
 }
 
 // bottleneckUpgrade returns what would remove the bottleneck of a trial.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -48,11 +49,11 @@ func TestPlanHeadline(t *testing.T) {
 			func(*results.Plan) {}},
 		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
 			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
-			"For more This machine ended the search, not the volume.",
+			"For more Run `storebench plan --requirements`",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
 		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
 			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
-			"For more This machine ended the search, not the volume.",
+			"For more Run `storebench plan --requirements`",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
 		{"INCONCLUSIVE 1,000 msg/s got a PASS, but the search for the capacity is incomplete. " +
 			"Capacity No load is recommended, because the search ended early: it was interrupted.",
@@ -83,6 +84,22 @@ func TestPlanHeadline(t *testing.T) {
 func planAnswer(t *testing.T, plan *results.Plan) string {
 	t.Helper()
 	return strings.Join(strings.Fields(outputWith(t, NewPlan(plan), "text", Options{Detail: Brief})), " ")
+}
+
+// If the CPUs ran only a part of the workload, the answer is to test it with more, and has no advice for a higher load.
+func TestPlanOfWorkloadBeyondTheCPUs(t *testing.T) {
+	plan := planRun(t)
+	plan.Trials = plan.Trials[1:]
+	plan.MachineLimit = measure.ResourceCPUs
+	step := &plan.Check.Steps[slices.IndexFunc(plan.Check.Steps, func(s results.Step) bool { return s.Seconds == 40 })]
+	step.Fraction = 0.9
+	step.LimitedBy = measure.ResourceCPUs
+	plan.Check.Workload.Server.Semaphore = 16 // so that the part does not stand for the whole
+	answer := planAnswer(t, plan)
+	if !strings.HasPrefix(answer, "INCONCLUSIVE") || strings.Contains(answer, "For more") {
+		t.Errorf("answer = %q", answer)
+	}
+	checkContains(t, answer, "Recommended load: 800 msg/s", "so the volume may sustain more", "with more CPUs")
 }
 
 // If the workload fails, the answer says so first, and its order is for the workload rather than for the next trial.

@@ -70,7 +70,7 @@ func describeRates(r capacity.Requirements) string {
 	return formatCount(r.IOPS.Required) + " IOPS and " + formatValue(r.Throughput.Required, units.BytesPerSecond)
 }
 
-// scarceRates returns what the volume of a run has less of than is required: "IOPS", "throughput", both or nothing.
+// scarceRates returns what the volume of a run has less of than is required: IOPS, throughput, both or nothing.
 // A throughput that the IOPS limit counts as a lack of IOPS.
 func scarceRates(run *results.Run, required capacity.Requirements) (scarce []string) {
 	lacks := func(m metrics.Metric, r capacity.Requirement) bool {
@@ -84,9 +84,19 @@ func scarceRates(run *results.Run, required capacity.Requirements) (scarce []str
 		scarce = append(scarce, "IOPS")
 	}
 	if lacksThroughput && !limitedByIOPS {
-		scarce = append(scarce, "throughput")
+		scarce = append(scarce, describeThroughput(required))
 	}
 	return scarce
+}
+
+// describeThroughput names throughput as a resource. If bursts decide how much is required, it says so, because the
+// share of the steady load may then have passed.
+func describeThroughput(required capacity.Requirements) string {
+	bursts := []capacity.Purpose{capacity.ForWriteback, capacity.ForPeriodicSync}
+	if slices.Contains(bursts, required.Throughput.DecidedBy) {
+		return "throughput for bursts of writes"
+	}
+	return "throughput"
 }
 
 // fasterVolume returns the volume to use instead of that of a run, with the IOPS and throughput that it needs.

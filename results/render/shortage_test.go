@@ -58,7 +58,7 @@ func TestShortageHasItsFigures(t *testing.T) {
 		"IOPS": {shortRun(t, 150, 500e6), "the workload needs 268 IOPS, and the volume delivers 150.",
 			"more IOPS (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
 		"long queue": {withLongQueue(shortRun(t, 3000, 125e6)), "a stream can wait for 922 MiB of I/O, and the volume writes 125 MB/s",
-			"writeback throttling (wbt_lat_usec) … IOPS and 605 MB/s"},
+			"writeback throttling (wbt_lat_usec) … more throughput for bursts of writes … IOPS and 605 MB/s"},
 		"long queue, and too slow without it": {withLongQueue(shortRun(t, 3000, 55e6)), "the volume writes 55 MB/s",
 			"(wbt_lat_usec) … and use a volume with more throughput (the model requires 564 IOPS and 132 MB/s, with a margin of 25%)"},
 	} {
