@@ -28,6 +28,8 @@ const (
 var knownMisses = []knownMiss{
 	{"verdicts", "flush 15 ms, 2 CPU burners, sync always", undecided,
 		"On saturated CPUs, check blames the device only if its requests take 20 ms. These take 16 ms."},
+	{"verdicts", "5 MB/s behind a 500 MB cache", undecided,
+		"If the cache runs out during the throughput step, that step times out. One of four runs did."},
 	{"verdicts", "healthy, 2 CPU burners", needlessWarning,
 		"CPU contention can raise the fsync latency by a few ms. check warns of that, but does not blame the volume."},
 	{"verdicts", "500 IOPS", needlessWarning,
