@@ -69,6 +69,9 @@ var knownMisses = []knownMiss{
 	{"cells", "7: btrfs, " + gp3Cell + "175MB/s, no writeback throttling: 5 × stream, 5 consumers, 37 msg/s of 512KiB",
 		void, controlReason},
 
+	{"doctor", "cpu-quota", undecided,
+		"The monitoring ports do not show a quota, so doctor needs slow answers. One of four runs named no cause."},
+
 	{"startup", "fast disk, crash, a KV bucket of 1,500,000 keys", pessimistic,
 		"check times twice the bytes of the values, which an old bucket takes. The real bucket is new."},
 
