@@ -28,8 +28,8 @@ func newPlan() *cobra.Command {
 		Long: `Write a capacity report for the volume of DIR: the recommended load, the limit
 above which check fails, and what to buy for more.
 
-plan checks the workload, and then runs it at other rates, in steps of about
-25%, with the same streams, consumers, keys and limits.
+plan checks the workload, and then runs shorter trials at other rates, with the
+same streams, consumers, keys and limits. It finds both loads to about 25%.
 
 DIR is a writable directory on a Linux volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of

@@ -143,9 +143,9 @@ func TestPlanChartsWhatSetItsLimit(t *testing.T) {
 			runtest.AddScalar(&p.Check, metrics.Startup, 1000)
 			warnUnless(t, &p.Check, "startup < 900s", "The server is killed.")
 		}, []string{"Trials: start-up after a clean stop", "warns at 900 s"}},
-		{limitedBy(measure.ResourceCPUs), []string{"CPUs allowed no higher one", "CPU budget of a trial: 60%"}},
+		{limitedBy(measure.ResourceCPUs), []string{"CPUs might not suffice", "CPU budget of a trial: 60%"}},
 		{limitedBy(measure.ResourceMemory), []string{"Trials: peak memory", "this machine has 32"}},
-		{limitedBy(measure.ResourceSpace), []string{"free space allowed no higher one"}},
+		{limitedBy(measure.ResourceSpace), []string{"free space might not suffice"}},
 		{limitedBy(measure.ResourceSetupTime), []string{"Trials: streams and consumers"}},
 	} {
 		plan := planRun(t)

@@ -100,6 +100,7 @@ func (r Plan) answer() (lines page.Lines) {
 	}
 	lines.Add(statusLabel(r.Verdict.Status), headline)
 	lines.Add("Capacity", r.describeCapacity())
+	lines.Add("Confirm", r.describeConfirmation())
 	why.Impact = ""
 	lines = append(lines, why.lines()...)
 	lines.Add("For more", r.describeUpgrade())
@@ -161,6 +162,22 @@ func (r Plan) describeCapacity() string {
 	return text
 }
 
+// describeConfirmation asks for a check of the recommended load, or returns "" if the plan's own check ran that load.
+// The highest load that passed is often close to a threshold, and a longer run can have a higher max latency.
+func (r Plan) describeConfirmation() string {
+	recommended := r.Capacity.Recommended
+	if recommended == nil || recommended.Factor == 1 {
+		return ""
+	}
+	return fmt.Sprintf("%s passed one trial of %s, and a longer run may warn. Run `storebench check` at that rate first.",
+		formatRate(recommended.Rate), r.trialDuration())
+}
+
+// trialDuration formats the time for which each trial ran its workload. The plan must have a trial.
+func (r Plan) trialDuration() string {
+	return formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds) + " s"
+}
+
 // limitedByMachine reports whether the test machine ran out of a resource before the volume failed.
 func (r Plan) limitedByMachine() bool { return r.Capacity.MachineLimit != "" }
 
@@ -177,13 +194,13 @@ func (r Plan) trialAboveLimit() *capacity.Trial {
 }
 
 // describeMachineLimit states how a resource of the test machine ended the search: it ran out during a trial,
-// or it was too small to start the next trial.
+// or it was too small for the estimated use of the next trial.
 func (r Plan) describeMachineLimit() string {
 	resource := machineLimitNames[r.Capacity.MachineLimit]
 	if limited := r.trialAboveLimit(); limited != nil {
 		return fmt.Sprintf("The trial at %s was limited by %s, so the volume may sustain more.", formatRate(limited.Rate), resource)
 	}
-	return fmt.Sprintf("No trial failed, but %s allowed no higher one.", resource)
+	return fmt.Sprintf("No trial failed. A higher load was not tried, because %s might not suffice.", resource)
 }
 
 // describeUpgrade states what would raise the recommended load. It returns "" if the trials do not show that, or if

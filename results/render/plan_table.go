@@ -83,7 +83,7 @@ func (r Plan) trialsPart() page.Part {
 		return page.Part{}
 	}
 	p := page.Part{Title: "Trials", KeepTogether: true, Columns: append([]string{"#msg/s"}, trialColumns...)}
-	ran := formatCount(r.plan.Trials[0].Run.WorkloadStep().Seconds) + " s"
+	ran := r.trialDuration()
 	if r.Run.Workload.Replicated() {
 		ran += ", and then a failover"
 	}

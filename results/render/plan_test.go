@@ -47,11 +47,11 @@ func TestPlanHeadline(t *testing.T) {
 	}{
 		{recommended + "At 1,250 msg/s, share of IOPS: 111% (threshold < 100%). " + limit + "For more 1,250 msg/s needs a volume with more IOPS (the model requires 741 IOPS and 26.2 MB/s",
 			func(*results.Plan) {}},
-		{recommended + "No trial failed, but this machine's CPUs allowed no higher one. " +
+		{recommended + "No trial failed. A higher load was not tried, because this machine's CPUs might not suffice. " +
 			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
 			"For more Run `storebench plan --requirements`",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceCPUs }},
-		{recommended + "No trial failed, but this machine's memory allowed no higher one. " +
+		{recommended + "No trial failed. A higher load was not tried, because this machine's memory might not suffice. " +
 			"By extrapolation, the volume would fail at roughly 4,400 msg/s, and warn well before. " +
 			"For more Run `storebench plan --requirements`",
 			func(p *results.Plan) { p.Trials, p.MachineLimit = p.Trials[1:], measure.ResourceMemory }},
@@ -113,6 +113,19 @@ func TestPlanOfFailedWorkload(t *testing.T) {
 		t.Errorf("answer = %q", answer)
 	}
 	checkContains(t, answer, "Recommended load: 1,000 msg/s", "Fix Use a volume with more IOPS (the model requires 741 IOPS")
+}
+
+// A recommended load that only a trial ran is not presented as the result of a check.
+func TestPlanAsksToConfirmATrial(t *testing.T) {
+	plan := planRun(t)
+	if answer := planAnswer(t, plan); strings.Contains(answer, "Confirm") {
+		t.Errorf("the check ran the recommended load, but the answer is %q", answer)
+	}
+	lower := plan.Trials[1].Run
+	plan.Trials = []results.Trial{{Factor: 1.25, Run: plan.Check}}
+	plan.Check = lower
+	checkContains(t, planAnswer(t, plan),
+		"Confirm 1,000 msg/s passed one trial of 40 s, and a longer run may warn. Run `storebench check` at that rate")
 }
 
 // The answer has every warning, not only the first.

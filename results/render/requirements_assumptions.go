@@ -81,10 +81,10 @@ func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) assum
 		return assumption{}
 	}
 	return assumption{
-		text: "writeback throttling, a Linux setting that you can turn on; without it, " +
-			describeRequiredRates(withLongQueue),
-		hint: "writeback throttling is on if /sys/block/DEVICE/queue/wbt_lat_usec is above 0, and writing -1 there " +
-			"turns it on; a queue of at most 32 MiB does as well",
+		text: "you turn on Linux's writeback throttling if it is off (see Notes). Only if you cannot, order " +
+			describeRates(withLongQueue),
+		hint: "writeback throttling is off if /sys/block/DEVICE/queue/wbt_lat_usec is 0; " +
+			"to turn it on, write -1 there at each boot",
 	}
 }
 

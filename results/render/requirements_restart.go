@@ -71,7 +71,8 @@ func (r Requirements) describeSlowRecovery() string {
 	if !r.coversStore() || v.Restart.FailureThreshold == capacity.DefaultFailureThreshold {
 		return ""
 	}
-	advice := fmt.Sprint("set the startup probe's failureThreshold to ", v.Restart.FailureThreshold)
+	advice := fmt.Sprintf("set the startup probe's failureThreshold to %d (periodSeconds %d)",
+		v.Restart.FailureThreshold, capacity.ProbePeriodSeconds)
 	if v.Restart.CrashRecovery > maxProbedRecovery {
 		advice = "store less on each server"
 	}
