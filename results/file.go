@@ -131,7 +131,8 @@ func decompress(in io.Reader, limit int64) ([]byte, error) {
 }
 
 // errNoRun is the error for other JSON, such as a summary or a comparison.
-var errNoRun = errors.New("this JSON holds no run: save one with -o FILE.json (--json prints only a summary)")
+var errNoRun = errors.New("this JSON holds no run: save one with -o FILE.json " +
+	"(the summary of --json, an order or a comparison cannot be read)")
 
 // checkHeader decodes only the tool and schema, so that a file of another schema is rejected for
 // its version and not for a changed field.

@@ -131,7 +131,7 @@ func (o *outputs) parseSpec(spec string) (format, file string, err error) {
 }
 
 func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the verdict, and no progress")
+	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the answer, without tables or progress")
 	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print the reasons and other measurements")
 }
 

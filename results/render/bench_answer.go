@@ -144,8 +144,7 @@ func (r Bench) semaphoreConclusion(effect capacity.SemaphoreEffect) string {
 	case effect.Outcome == capacity.SemaphoreMatters:
 		return "The I/O semaphore size matters: " + evidence + "."
 	case effect.AddedLatency() > 0:
-		return fmt.Sprintf("The I/O semaphore size matters little on this volume: waiting for it added at most %s ms. %s.",
-			formatMillis(effect.AddedLatency()), capitalize(evidence))
+		return "The I/O semaphore size matters little on this volume. Where it had the most effect, " + evidence + "."
 	}
 	return fmt.Sprintf("The I/O semaphore size had no effect %s: waiting for it made no operation slower.",
 		r.semaphoreLoads())

@@ -71,12 +71,12 @@ func TestBenchHeadline(t *testing.T) {
 		"a short queue, beside larger noise": {both, cells{
 			{1, 4}: votes(0, 500*ms, 900*ms), {1, 4096}: votes(0, 600*ms, 500*ms),
 			{128, 4}: votes(127*ms, 130*ms, 134*ms), {128, 4096}: votes(0, 47*ms, 49*ms),
-		}, "", "Result The I/O semaphore size matters little on this volume: waiting for it added at most 84.0 ms. " +
-			"The mean latency of vote write (concurrency 128) is 132 ms with 4, and 48.0 ms with 4096. Advice Keep"},
+		}, "", "Result The I/O semaphore size matters little on this volume. Where it had the most effect, " +
+			"the mean latency of vote write (concurrency 128) is 132 ms with 4, and 48.0 ms with 4096. Advice Keep"},
 		"a queue that does not double the latency, beside noise that does": {both, cells{
 			{1, 4}: votes(0, 3*ms, 3*ms), {128, 4}: votes(35*ms, 36*ms, 38*ms), {128, 4096}: votes(0, 20*ms, 24*ms),
-		}, "", "Result The I/O semaphore size matters little on this volume: waiting for it added at most 15.0 ms. " +
-			"The mean latency of vote write (concurrency 128)"},
+		}, "", "Result The I/O semaphore size matters little on this volume. Where it had the most effect, " +
+			"the mean latency of vote write (concurrency 128)"},
 		"slower without a wait": {both, cells{{1, 4}: votes(0, 3*ms, 3*ms)}, "",
 			"Result The I/O semaphore size had no effect at concurrency 1 and 128"},
 		"a wait that is no slower": {both, cells{{128, 4}: votes(ms/2, ms, ms)}, "",

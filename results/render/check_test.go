@@ -246,6 +246,11 @@ func TestRowHasBothLevels(t *testing.T) {
 		"< 100% (fails at 150%)", "Headroom: none. With the same streams, warnings start near", "(threshold < 150%)")
 }
 
+// The margins are at the top of the page, far from the footnote on the load of the test servers.
+func TestMarginOfAcksNamesReducedLoad(t *testing.T) {
+	checkContains(t, output(t, NewCheck(corpusRun(t, "healthy")), "html"), "publish ack, max (reduced load)")
+}
+
 func TestFreeSpaceHasARow(t *testing.T) {
 	for stored, want := range map[units.Size]string{1 << 20: "✓ free space", 1 << 50: "✗ free space"} {
 		run := workloadRun(t)

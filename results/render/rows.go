@@ -255,13 +255,15 @@ func (r Check) randomReadFootnotes() (footnotes []string) {
 func (r Check) titleDetail(f evaluate.Finding) string {
 	startup := evaluate.StartupOf(r.Run, f.Metric())
 	aboutStartup := startup.Seconds != 0
-	ranReducedLoad := r.Run.StepOf(f.Metric()).Fraction > 0 // 0 stands for the whole workload
+	step := r.Run.StepOf(f.Metric())
+	scaledDown := step.Fraction > 0 // 0 stands for the whole workload
+	aboutTestAcks := f.Metric() == metrics.PublishAck && runsTestCluster(step)
 	switch {
 	case f.Metric() == metrics.WritebackWait:
 		return "model"
 	case f.Metric() == metrics.IOStall: // unlike the max of an operation, it leaves out the time in a moving queue
 		return "no I/O completed"
-	case ranReducedLoad:
+	case scaledDown, aboutTestAcks && r.ranReducedLoad(step):
 		return "reduced load"
 	case !aboutStartup:
 		return ""
