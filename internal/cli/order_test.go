@@ -62,7 +62,7 @@ func TestOrderExplainsItself(t *testing.T) {
 		{bigWorkload + " --stream-config max_age=6h", []string{
 			"283 MB/s and 1,825 GiB, on each of 3 servers that hold all 12 streams",
 			"60 MB/s of messages cause 72.8 MB/s of writes and 62.6 MB/s of reads, at most 60% of what the volume delivers",
-			"A model that adds 25%", "not for growth", "No cloud volume was tested", "storebench check", "The instance",
+			"A model. Its rates add 25%", "not for growth", "No cloud volume was tested", "storebench check", "the instance",
 			"270 MiB/s*", "1 MiB/s is 1.05 MB/s", "failureThreshold to 1500 (periodSeconds 10)",
 			"You turn on Linux's writeback throttling if it is off (see Notes). Only if you cannot, order", "wbt_lat_usec",
 		}, "--threshold"},

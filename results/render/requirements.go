@@ -166,8 +166,8 @@ func (u quantityUnit) number(x float64) string {
 func (u quantityUnit) amount(x float64) string { return u.number(x) + " " + u.name }
 
 // modelCaveat is what every reader of an order must know about its basis.
-var modelCaveat = fmt.Sprintf("A model that adds %.0f%% for error, not for growth. No cloud volume was tested: "+
-	"run `storebench check`. The instance must allow these rates.", 100*(capacity.Margin-1))
+var modelCaveat = fmt.Sprintf("A model. Its rates add %.0f%% for error, not for growth, and the instance "+
+	"must allow them. No cloud volume was tested: run `storebench check`.", 100*(capacity.Margin-1))
 
 // page returns the report. Its first part has the cloud volumes to order.
 func (r Requirements) page() page.Page {

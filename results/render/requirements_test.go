@@ -29,7 +29,7 @@ func TestRequirementsReport(t *testing.T) {
 	write := func(format string) string { return output(t, report, format) }
 	for _, format := range []string{"text", "markdown", "html"} {
 		checkContains(t, write(format), "136 GiB", "fsync latency of at most", "After a crash", "MiB/s",
-			"No cloud volume was tested", "The instance must")
+			"No cloud volume was tested", "must allow them")
 	}
 	checkContains(t, write("markdown"), "MB/s, one fsync", "hard disk: 12 ms")
 	if text := write("text"); strings.Contains(text, "MB/s, one fsync") || strings.Contains(text, "hard disk") {
