@@ -36,6 +36,8 @@ var orderCases = []orderCase{
 		"--memory-limit 8GiB", volumetype.Throughput},
 	{"KV bucket beyond memory", "--kind kv --keys 300000 --size 3100 --rate 15 --streams 1 --consumers 0 " +
 		"--memory-limit 512MiB", volumetype.Throughput},
+	{"gets beyond memory", "--get-rate 20 --rate 100 --size 8KiB --streams 1 --consumers 0 --replicas 1 " +
+		"--stream-config max_bytes=600MiB --memory-limit 1GiB", volumetype.Throughput},
 }
 
 func newOrdersCmd(r *runner) *cobra.Command {

@@ -70,6 +70,25 @@ func fixedReadCases() (all []readCase) {
 	return append(all, backlog, cached, cold, aged, justFits)
 }
 
+// edgeReadCases returns loads just below the failure thresholds on the share of throughput. Their volumes are slow,
+// because a queue of block loads then takes longer to drain.
+func edgeReadCases() []readCase {
+	return []readCase{
+		{
+			Kind: workload.KindStream, Messages: 200_000, Size: 11 << 10, Replicas: 1, Cipher: workload.CipherChaCha,
+			Memory: 1 << 30, Throughput: 63, Rate: 87, GetRate: 6,
+		},
+		{ // with a lower miss ratio, the reads come in bursts
+			Kind: workload.KindStream, Messages: 100_000, Size: 11 << 10, Replicas: 1,
+			Memory: 1 << 30, Throughput: 53, Rate: 87, GetRate: 8,
+		},
+		{
+			Kind: workload.KindKV, Messages: 200_000, Size: 8 << 10, Replicas: 1,
+			Memory: 1 << 30, Throughput: 58, Rate: 15,
+		},
+	}
+}
+
 // The variants of the drawn cases, in their order.
 const (
 	replicatedVariant = iota
@@ -205,7 +224,7 @@ type readExperiment struct {
 
 func newRandomReadsCmd(r *runner) *cobra.Command {
 	e := &readExperiment{runner: r}
-	cmd := r.command("random-reads", "Compare check with real servers whose store exceeds their memory (root; 3 min per case)", e.cases)
+	cmd := r.command("random-reads", "Compare check with real servers whose store exceeds their memory (root; 4 min per case)", e.cases)
 	cmd.Flags().Uint64Var(&e.seed, "seed", 4507, "draw the last four cases with seed `N`")
 	cmd.Flags().StringVar(&e.saveDir, "save", "", "save the results in `DIR`, and reuse those of real servers that it has")
 	cmd.Flags().BoolVar(&e.realOnly, "real-only", false, "measure the real servers, and do not run check")
@@ -227,6 +246,9 @@ func (e *readExperiment) cases(context.Context) (cases []testCase, _ error) {
 	}
 	for _, c := range fixedReadCases() {
 		add("fixed", c)
+	}
+	for i, c := range edgeReadCases() {
+		add(fmt.Sprint("edge ", i+1), c)
 	}
 	for i, c := range drawReadCases(e.seed) {
 		add(fmt.Sprint("drawn ", i+1), c)

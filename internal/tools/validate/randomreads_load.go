@@ -77,14 +77,13 @@ func (r readOutcome) String() string {
 }
 
 // measure observes the load for a duration. A slight overload takes longer to cause a timeout, because the server's
-// heap displaces its page cache only gradually. So if requests were slow but in time, a longer load follows and decides.
+// heap displaces its page cache only gradually. So if no request timed out, a longer load follows and decides.
 func (s *readStore) measure(ctx context.Context, duration time.Duration) (readOutcome, error) {
 	if s.Aged {
-		duration = max(duration, workload.DefaultSyncInterval) // includes a periodic compaction
+		return s.observeLoad(ctx, max(duration, workload.DefaultSyncInterval)) // includes a periodic compaction
 	}
 	result, err := s.observeLoad(ctx, duration)
-	borderline := result.sustained() && result.SlowUntil > 0
-	if err != nil || s.Cold || !borderline {
+	if err != nil || s.Cold || !result.sustained() {
 		return result, err
 	}
 	return s.observeLoad(ctx, 3*duration)
