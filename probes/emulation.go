@@ -26,7 +26,7 @@ type Emulation struct {
 	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
 	// puts load; 0 means the maximum. Fit sets it.
 	SampleBytes int64
-	// BesideLiveData limits the rate at which the streams are filled, and leaves out the burst of writeback.
+	// BesideLiveData limits the rate at which the streams are filled, and leaves out the bursts of I/O.
 	BesideLiveData bool
 }
 

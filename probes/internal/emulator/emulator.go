@@ -35,7 +35,7 @@ type Config struct {
 	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
 	// puts load. It is from MinSampleBytes to MaxSampleBytes.
 	SampleBytes int64
-	// BesideLiveData leaves out the burst of writeback, which saturates the volume.
+	// BesideLiveData leaves out the bursts of writeback and of cache misses, which saturate the volume.
 	BesideLiveData bool
 }
 

@@ -7,9 +7,11 @@ package emulator
 // of its own stream.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -99,15 +101,20 @@ func (p Config) groupRandomReadSpec(
 }
 
 // sourceOf returns where the stream's get or put n finds its block. The operations of each source are evenly
-// spaced rather than random, so that even a short round has the right shares.
-func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
+// spaced rather than random, so that even a short round has the right shares. The first burstLength operations
+// have the misses of burstMisses. Those after them have none, until the share is right again.
+func (s *emulatedStream) sourceOf(n int64, shares loadShares, burstLength int64) blockSource {
 	const (
 		coldStep   = math.Phi
 		cachedStep = math.Sqrt2
 	)
+	countMisses := func(operations int64) int64 {
+		inBurst := burstMisses(min(operations, burstLength), shares.cold)
+		return max(inBurst, s.countSelected(operations, shares.cold, coldStep))
+	}
 	// Operation n is a miss if it raises the count of misses.
-	earlierMisses := s.countSelected(n, shares.cold, coldStep)
-	if s.countSelected(n+1, shares.cold, coldStep) > earlierMisses {
+	earlierMisses := countMisses(n)
+	if countMisses(n+1) > earlierMisses {
 		return coldSample
 	}
 	// The cached loads are selected in the same way, from the operations that do not miss.
@@ -118,6 +125,40 @@ func (s *emulatedStream) sourceOf(n int64, shares loadShares) blockSource {
 		return cachedSample
 	}
 	return ownStore
+}
+
+// Real gets miss the cache at random, so their block loads queue at times, well below the volume's throughput. The
+// publishes of a stream wait until its queue of gets is empty. A round is too short to meet a long queue by chance, so
+// it begins with a burst of misses; docs/validation/demand.md compares that with real servers.
+const (
+	// missBurstDeviations is the excess of misses in standard deviations, which has a probability of about 0.1%.
+	missBurstDeviations = 3
+	// missBurstTime is long enough for the pause from which block writes fail a volume.
+	missBurstTime = 3 * time.Second
+)
+
+// burstMisses returns how many of the first operations of a burst miss the cache. The count of independent misses has
+// a binomial distribution.
+func burstMisses(operations int64, missRatio float64) int64 {
+	mean := float64(operations) * missRatio
+	deviation := math.Sqrt(mean * (1 - missRatio))
+	return min(operations, int64(mean+missBurstDeviations*deviation))
+}
+
+// scheduleMissBurst gives a burst of misses to the stream whose gets read the most. Streams are independent, so only one
+// has a burst. It would saturate a volume with live data, so it is left out there. The load must not have started.
+func (e *Emulator) scheduleMissBurst() {
+	if e.config.BesideLiveData {
+		return
+	}
+	getRate := func(s *emulatedStream) float64 { return s.Group.ServerGetRate() / float64(s.Group.Count) }
+	coldThroughput := func(s *emulatedStream) float64 {
+		return getRate(s) * s.group.random.gets.cold * float64(s.group.random.blocks.blockBytes)
+	}
+	busiest := slices.MaxFunc(e.streams, func(a, b *emulatedStream) int {
+		return cmp.Compare(coldThroughput(a), coldThroughput(b))
+	})
+	busiest.burstGets = int64(getRate(busiest) * missBurstTime.Seconds())
 }
 
 // countSelected returns how many of the stream's first operations are selected, if a share of all operations
@@ -178,7 +219,7 @@ func (s *emulatedStream) get(n int64) error {
 	s.isolation.RLock()
 	defer s.isolation.RUnlock()
 	random := &s.group.random
-	if source := s.sourceOf(n, random.gets); source != ownStore {
+	if source := s.sourceOf(n, random.gets, s.burstGets); source != ownStore {
 		return random.loadBlock(source, &random.getBytes)
 	}
 	// This get must find its block in the heap, so it asks for the newest message, or always for the same

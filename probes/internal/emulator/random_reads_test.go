@@ -14,6 +14,7 @@ import (
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles/workload"
+	"storebench/results/measure"
 )
 
 // The model has its own formula, because its package does not link nats-server.
@@ -35,13 +36,56 @@ func TestSourceShares(t *testing.T) {
 	const operations = 1000
 	s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
 	for _, shares := range []loadShares{{0, 0}, {1, 0}, {0, 1}, {0.5, 0.25}, {0.01, 0.9}} {
-		counts := map[blockSource]float64{}
-		for n := range int64(operations) {
-			counts[s.sourceOf(n, shares)]++
+		for _, burstLength := range []int64{0, 100} {
+			counts := map[blockSource]float64{}
+			for n := range int64(operations) {
+				counts[s.sourceOf(n, shares, burstLength)]++
+			}
+			got := loadShares{counts[coldSample] / operations, counts[cachedSample] / operations}
+			if got != shares {
+				t.Errorf("burst of %d: got %+v, want %+v", burstLength, got, shares)
+			}
 		}
-		got := loadShares{counts[coldSample] / operations, counts[cachedSample] / operations}
-		if got != shares {
-			t.Errorf("got %+v, want %+v", got, shares)
+	}
+}
+
+// Real publishes timed out behind 8 gets/s of which half loaded a block for 163 ms. Evenly spaced, those never queue.
+func TestMissBurstQueuesGets(t *testing.T) {
+	const interval = time.Second / 8
+	s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
+	for loadTime, want := range map[time.Duration]time.Duration{
+		163 * time.Millisecond: 19 * 163 * time.Millisecond, // 12 misses expected in 24 gets, and 3 × 2.45 more
+		70 * time.Millisecond:  70 * time.Millisecond,
+	} {
+		var busy time.Duration
+		for n := int64(0); time.Duration(n)*interval <= busy; n++ {
+			if s.sourceOf(n, loadShares{cold: 0.5}, int64(missBurstTime/interval)) == coldSample {
+				busy += loadTime
+			}
+		}
+		if busy != want {
+			t.Errorf("loads of %v: the queue is empty after %v, want %v", loadTime, busy, want)
+		}
+	}
+}
+
+func TestRoundHasOneMissBurst(t *testing.T) {
+	t.Parallel()
+	for besideLiveData, want := range map[bool]int64{false: 12, true: 0} {
+		e := openIdle(t, workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) {
+			g.Count = 2
+			g.Replicas = 1
+			g.GetRate = 8
+		}))
+		e.config.BesideLiveData = besideLiveData
+		noSampler := func() func() measure.SystemStats {
+			return func() measure.SystemStats { return measure.SystemStats{} }
+		}
+		if _, err := e.RunRound(t.Context(), 100*time.Millisecond, "", noSampler); err != nil {
+			t.Fatal(err)
+		}
+		if got := e.streams[0].burstGets + e.streams[1].burstGets; got != want {
+			t.Errorf("beside live data %v: a burst of %d gets, want %d", besideLiveData, got, want)
 		}
 	}
 }
@@ -133,7 +177,7 @@ func TestSlowGetBlocksPublishers(t *testing.T) {
 	}
 }
 
-// Misses must not come in bursts, which would stall the streams or saturate a volume with live data.
+// Streams must not miss at the same time, which would stall them or saturate a volume with live data.
 func TestMissesAreSpreadOverStreams(t *testing.T) {
 	const streams, window = 1000, 100 // the window is in operations
 	for _, share := range []float64{0.02, 0.1, 0.5} {
@@ -141,7 +185,7 @@ func TestMissesAreSpreadOverStreams(t *testing.T) {
 			var misses float64
 			for i := first; i < first+window; i++ {
 				s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: streams}, Position: i % streams}}
-				if s.sourceOf(int64(i/streams), loadShares{cold: share}) == coldSample {
+				if s.sourceOf(int64(i/streams), loadShares{cold: share}, 0) == coldSample {
 					misses++
 				}
 			}

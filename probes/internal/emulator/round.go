@@ -46,6 +46,7 @@ func (e *Emulator) RunRound(
 	stopSampler := startSampler()
 	meter := startDemandMeter(w, device)
 
+	w.scheduleMissBurst()
 	w.StartLoad(ctx)
 	w.startTimers(ctx)
 	go func() { w.failOn(w.writeBackAll(ctx)) }()

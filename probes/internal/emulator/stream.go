@@ -40,6 +40,8 @@ type emulatedStream struct {
 	// awaitedAcks has, by sequence, the number of consumers that have yet to acknowledge a message. It is
 	// empty unless acks remove messages.
 	awaitedAcks map[uint64]int
+
+	burstGets int64 // the number of first gets that form a burst of misses; see scheduleMissBurst
 }
 
 // streamOp stores a message or, if removeSeq is set, removes one.
@@ -222,7 +224,7 @@ func (s *emulatedStream) publish(ctx context.Context) error {
 
 // publishOp returns the operation that stores the stream's message n.
 func (s *emulatedStream) publishOp(n int64) streamOp {
-	op := streamOp{number: n, slot: s.Slot(n), due: s.messageDue(n), source: s.sourceOf(n, s.group.random.puts)}
+	op := streamOp{number: n, slot: s.Slot(n), due: s.messageDue(n), source: s.sourceOf(n, s.group.random.puts, 0)}
 	if op.source != ownStore {
 		// The block sample stands in for the old value. The put gets a new key, because replacing a value
 		// of this store would load a second block.
