@@ -40,16 +40,16 @@ func drawClusterCases(seed uint64, n int) (cases []clusterCase) {
 		kinds := []string{workload.KindStream, workload.KindWorkQueue, workload.KindKV}
 		c := clusterCase{kind: kinds[i/3%3], streams: between(2, 4), size: 256 << between(0, 3)}
 		switch i % 3 {
-		case 0: // each consumer writes its state 10 times per second
+		case 0: // a consumer writes its state at most 10 times per second, so only many can exceed the IOPS
 			iops := 10 * between(20, 40)
 			c.faults = []string{fmt.Sprintf("iops %d", iops)}
-			c.consumers = iops * between(5, 9) / 100
-			c.rate = c.consumers * between(6, 10)
+			c.consumers = iops * between(16, 24) / 100
+			c.rate = c.consumers * between(1, 2)
 			if c.kind == workload.KindKV { // watchers write nothing
 				c.kind = workload.KindStream
 			}
 		case 1:
-			megabytes := between(40, 100)
+			megabytes := between(20, 50)
 			c.consumers = c.streams
 			c.size = 8 << 10 << between(0, 2)
 			c.faults = []string{fmt.Sprintf("bandwidth %dMB/s", megabytes)}
