@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 12
+version: 13
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -31,8 +31,9 @@ thresholds:
   - fail: throughput_share < 80%
     why: The volume has too little spare throughput, so requests queue and time out, and a replica cannot catch up.
     source: >-
-      With random reads, real requests timed out in every run from 89%, and took up to 4.9 s at 81%. Without them,
-      R1 streams on 125 MB/s still acked within 1 s at 90%, but a replica took a minute to rejoin at 65%.
+      With random reads, real requests timed out in every run from 89%. Bursts of gets did so from 68%, which the
+      block writes show. Without random reads, R1 streams on 125 MB/s still acked within 1 s at 90%, but a replica
+      took a minute to rejoin at 65%.
   - fail: writeback_wait < 4s
     why: Streams wait behind bursts of writeback, so acks take seconds and publishers time out.
     source: >-
@@ -99,8 +100,8 @@ thresholds:
   - warn: throughput_share < 60%
     why: The volume is busy, so a burst of reads or the catch-up of a replica makes requests wait for seconds.
     source: >-
-      Up to 67%, real servers answered gets within 0.4 s (four loads, one run each). On 125 MB/s, a restarted replica
-      took 27 s to rejoin at 50%, and 60 to 72 s at 65%.
+      With gets, real acks took 0.4 s at 42%, and 1.7 to 7.1 s at 68% (one run of each load). On 125 MB/s, a
+      restarted replica took 27 s to rejoin at 50%, and 60 to 72 s at 65%.
   - warn: writeback_wait < 2s
     why: When Linux writes many files back at once, publishers pause for seconds.
     source: >-

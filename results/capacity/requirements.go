@@ -80,6 +80,7 @@ const (
 	ForCrashRecovery Purpose = "crash_recovery"
 	ForBlockLoad     Purpose = "block_load"    // of a cold block, for which publishes wait
 	ForRandomReads   Purpose = "random_reads"  // of one stream, which loads one block at a time
+	ForMissBurst     Purpose = "miss_burst"    // of the gets of one stream, for which publishes wait
 	ForWriteback     Purpose = "writeback"     // of all streams at once
 	ForPeriodicSync  Purpose = "periodic_sync" // of the busiest stream, which can block it
 	ForBacklog       Purpose = "backlog"       // of queues whose consumers fall behind
@@ -193,12 +194,14 @@ func (s sizing) transferNeed(throughput float64) Need {
 	return Need{Purpose: ForThroughput, Required: math.Ceil(throughput/workload.RequestSize + smallWrites)}
 }
 
-// decidesOrder reports whether a need may derive from t. Some built-in warnings are about rare events, which are
-// cheaper to allow for than to buy off: a slow restart, and a state write that coincides with a sync.
-func decidesOrder(t profiles.Threshold) bool {
+// decidesOrder reports whether the need for a purpose may derive from t. Some built-in warnings are about rare events,
+// which are cheaper to allow for than to buy off: a slow restart, a state write that coincides with a sync, and a burst
+// of uncached gets.
+func decidesOrder(purpose Purpose, t profiles.Threshold) bool {
 	_, aboutRestart := restartPurposes[t.Metric]
-	warnsOfSync := t.Metric == metrics.WriteFullStateSync && t.Level == profiles.LevelWarn
-	builtInAboutRareEvent := (aboutRestart || warnsOfSync) && !t.Custom
+	rarePause := purpose == ForPeriodicSync || purpose == ForMissBurst
+	warnsOfRarePause := rarePause && t.Level == profiles.LevelWarn
+	builtInAboutRareEvent := (aboutRestart || warnsOfRarePause) && !t.Custom
 	isRate := t.BaseUnit() == units.PerSecond || t.BaseUnit() == units.BytesPerSecond
 	demandsSpeed := isRate == t.Op.HigherIsBetter() // a minimum for a rate, or a maximum for anything else
 	return demandsSpeed && !builtInAboutRareEvent
@@ -210,7 +213,7 @@ func decidesOrder(t profiles.Threshold) bool {
 func (s sizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFor func(value float64) float64) Need {
 	n := Need{Purpose: purpose, Demand: demand}
 	for _, t := range s.thresholds {
-		if t.ID() != id || t.Value == 0 || !decidesOrder(t) {
+		if t.ID() != id || t.Value == 0 || !decidesOrder(purpose, t) {
 			continue
 		}
 		value := t.Value
@@ -318,6 +321,7 @@ func (s sizing) throughputNeeds() []Need {
 	return []Need{
 		s.shareNeed(load, metrics.ThroughputShare),
 		s.randomReadsNeed(load),
+		s.missBurstNeed(),
 		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
 		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
 		s.backlogNeed(load),
@@ -364,11 +368,13 @@ func (s sizing) sequentialLoad() float64 {
 	return s.demand.WriteThroughput + s.demand.ReadThroughput - s.demand.RandomReads
 }
 
-// randomReadsNeed returns the need of the stream with the most random reads, which loads one block at a time and so
-// cannot keep the volume busy. load is the bytes per second of the whole workload.
+// streamEfficiency is the share of a volume's throughput at which one stream loads blocks, one at a time. On volumes
+// with just enough IOPS for their throughput, a stream reached 60% to 72%.
+const streamEfficiency = 0.6
+
+// randomReadsNeed returns the need of the stream with the most random reads, which cannot keep the volume busy. load
+// is the bytes per second of the whole workload.
 func (s sizing) randomReadsNeed(load float64) Need {
-	// On volumes with just enough IOPS for their throughput, a stream reached 60% to 72% of it.
-	const efficiency = 0.6
 	var busiest float64
 	for i, reads := range s.workload.RandomReads() {
 		busiest = max(busiest, reads.Throughput()/float64(s.workload.Streams[i].Count))
@@ -376,10 +382,19 @@ func (s sizing) randomReadsNeed(load float64) Need {
 	if busiest == 0 {
 		return Need{}
 	}
-	n := s.shareNeed(s.sequentialLoad()+busiest/efficiency, metrics.ThroughputShare)
+	n := s.shareNeed(s.sequentialLoad()+busiest/streamEfficiency, metrics.ThroughputShare)
 	n.Purpose = ForRandomReads
 	n.Demand = load
 	return n
+}
+
+// missBurstNeed returns the need to answer a burst of uncached gets, for which publishes wait.
+func (s sizing) missBurstNeed() Need {
+	rateFor := func(seconds float64) float64 {
+		work := s.workload.MissBurstBytes(seconds) / streamEfficiency
+		return rateToFinish(s.sequentialLoad(), work)(seconds)
+	}
+	return s.thresholdNeed(ForMissBurst, 0, "block_write.max", rateFor)
 }
 
 // SyncThroughput returns the bytes per second, including Margin, with which the periodic sync of the busiest stream

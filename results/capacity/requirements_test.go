@@ -215,3 +215,19 @@ func TestRequiredThroughputAllowsForSerialLoads(t *testing.T) {
 		t.Errorf("the loads take %.0f%% of what one stream gets from %+v", 100*share, required)
 	}
 }
+
+// Of these gets, 15% miss the cache. A burst has 10 misses in the 2.5 s from which a block write fails.
+func TestRequiredThroughputCoversMissBurst(t *testing.T) {
+	const burstBytes, failSeconds, reached = 10 * (8 << 20), 2.5, 0.6
+	g := workload.StreamGroup{Count: 1, Replicas: 1, Rate: 1, GetRate: 10, Size: 8 << 10}
+	g.Config.MaxBytes = 660 << 20
+	w := workload.Workload{Streams: []workload.StreamGroup{g}}
+	w.Server.Memory = 1 << 30
+
+	required := capacity.Require(w, thresholdsFor(t, w)).Throughput
+	pause := burstBytes / (reached * required.Required)
+	decidedByWarning := pause < 1
+	if required.DecidedBy != capacity.ForMissBurst || pause >= failSeconds || decidedByWarning {
+		t.Errorf("a pause of %.2f s with %+v", pause, required)
+	}
+}

@@ -115,7 +115,7 @@ func (g startupGoal) reachable() bool { return g.job.MaxSeconds > 0 }
 func (s sizing) startupGoals() (goals []startupGoal) {
 	for _, t := range s.thresholds {
 		aboutStartup := t.Metric == metrics.Startup || t.Metric == metrics.CrashRecovery
-		if aboutStartup && decidesOrder(t) {
+		if aboutStartup && decidesOrder(restartPurposes[t.Metric], t) {
 			ioSeconds := t.Value - s.cpuSeconds(t.Metric)
 			job := volumetype.Job{Work: s.startupWork(t.Metric), MaxSeconds: ioSeconds / Margin}
 			goals = append(goals, startupGoal{t, job})

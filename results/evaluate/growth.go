@@ -166,7 +166,7 @@ func (g *growth) randomReads(r RandomReads, factor float64) RandomReads {
 // queueing returns how many times as long a synced write takes at a factor. Its latency is inversely
 // proportional to the spare IOPS, and on a saturated volume proportional to the demand.
 func (g *growth) queueing(factor float64) float64 {
-	latency := func(share float64) float64 { return max(1, share) / (1 - min(share, maxIOPSShare)) }
+	latency := func(share float64) float64 { return max(1, share) / (1 - min(share, maxShare)) }
 	return latency(g.iopsShare(factor)) / latency(g.iopsShare(1))
 }
 

@@ -96,30 +96,34 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 	switch {
 	case fraction >= 1:
 		return 1
+	case f.AboutClients() && run.Workload.HasUncachedGets():
+		// The pause behind a burst of misses is proportional to the load over the square of the spare throughput.
+		spare := spareRatio(run, metrics.ThroughputShare, fraction)
+		return spare * spare / fraction
 	case f.AboutClients(), f.Metric() == metrics.StreamUtilization, f.Metric() == metrics.WriteFullStateSync:
 		// With spare capacity, waits grow no faster than the bursts of writeback, which are proportional to
 		// the load.
 		return 1 / fraction
 	case f.Metric() == metrics.Election:
-		return electionGrowth(run, fraction)
+		// All Raft groups voted, but they had more spare IOPS than the whole workload would leave.
+		return spareRatio(run, metrics.IOPSShare, fraction)
 	}
 	return 1
 }
 
-// maxIOPSShare is the most of the IOPS that a workload keeps from another write, so that the predicted latency
-// stays finite on a saturated volume.
-const maxIOPSShare = 0.95
+// maxShare is the most of a volume's capacity that a workload keeps from another request, so that the predicted
+// latency stays finite on a saturated volume.
+const maxShare = 0.95
 
-// electionGrowth returns the factor by which the elections of all Raft groups may take longer beside the whole
-// workload than beside the fraction that ran. All groups voted, but they had more spare IOPS than the whole
-// workload would leave, so the factor is the ratio of the spare IOPS.
-func electionGrowth(run *results.Run, fraction float64) float64 {
+// spareRatio returns the spare capacity that a fraction of the workload leaves, over that which the whole workload
+// leaves. metric is a share of the volume's capacity. The ratio is 1 if that share is unknown.
+func spareRatio(run *results.Run, metric metrics.Metric, fraction float64) float64 {
 	demand := DemandOf(&run.Recording)
 	if demand == nil {
 		return 1
 	}
-	uses := Uses(run, *demand, metrics.IOPSShare)
-	share := min(maxIOPSShare, TotalShare(uses))
+	uses := Uses(run, *demand, metric)
+	share := min(maxShare, TotalShare(uses))
 	spareAtReducedLoad := 1 - fraction*share
 	spareAtFullLoad := 1 - share
 	return spareAtReducedLoad / spareAtFullLoad

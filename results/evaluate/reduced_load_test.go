@@ -6,6 +6,7 @@ import (
 
 	"storebench/internal/metrics"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/testutil/workloadtest"
 	"storebench/profiles"
 	"storebench/profiles/workload"
 	"storebench/results"
@@ -40,6 +41,29 @@ func TestReducedLoad(t *testing.T) {
 		v := evaluate.Run(run)
 		if v.MeasuredStatus() != tt.want || v.MeasuredStatus() != results.Pass && v.Problems()[0].Reason != tt.reason {
 			t.Errorf("%s: %v with %+v, want %v because of %q", tt.name, v.MeasuredStatus(), v.Problems(), tt.want, tt.reason)
+		}
+	}
+}
+
+// A quarter of these gets took 13% of the throughput. With all of them, the pause behind a burst is 14 times as long.
+func TestGetsUnderReducedLoad(t *testing.T) {
+	uncachedGets := func(w *workload.Workload) {
+		workloadtest.HugeBucket(&w.Streams[0], &w.Server)
+		w.Streams[0].GetRate = 15
+		w.Streams[0].Stored = 100e9
+	}
+	for maxWrite, want := range map[time.Duration]results.Status{
+		50 * time.Millisecond:  results.Pass,
+		100 * time.Millisecond: results.Inconclusive,
+	} {
+		run := capacityRun(t, uncachedGets, 3000, 125e6, 0)
+		runtest.AddScalar(run, metrics.BlockLoad, 125e6)
+		run.Steps[0].Fraction = 0.25
+		run.Steps[0].Metrics = append(run.Steps[0].Metrics, metrics.BlockWrite)
+		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, maxWrite))))
+		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
+		if v := evaluate.Run(run); v.MeasuredStatus() != want {
+			t.Errorf("a max of %v: %v with %+v, want %v", maxWrite, v.MeasuredStatus(), v.Problems(), want)
 		}
 	}
 }

@@ -117,6 +117,7 @@ var purposeNames = map[capacity.Purpose]string{
 	capacity.ForStore:         "store",
 	capacity.ForReservation:   "max_bytes",
 	capacity.ForRandomReads:   "random reads",
+	capacity.ForMissBurst:     "burst of gets",
 	capacity.ForWriteback:     "writeback burst",
 	capacity.ForPeriodicSync:  "periodic sync",
 	capacity.ForWarmup:        "warm-up",

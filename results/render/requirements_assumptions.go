@@ -81,7 +81,7 @@ func queueAssumption(w workload.Workload, thresholds []profiles.Threshold) assum
 		return assumption{}
 	}
 	return assumption{
-		text: "you turn on Linux's writeback throttling if it is off (see Notes). Only if you cannot, order " +
+		text: "you turn on Linux's writeback throttling (wbt_lat_usec) if it is off. Only if you cannot, order " +
 			describeRates(withLongQueue),
 		hint: "writeback throttling is off if /sys/block/DEVICE/queue/wbt_lat_usec is 0; " +
 			"to turn it on, write -1 there at each boot",

@@ -85,6 +85,9 @@ func (r Requirements) describeNeed(n decidingNeed) string {
 	case capacity.ForRandomReads:
 		return fmt.Sprintf("with gets and KV puts that miss the cache, the load is %s. "+
 			"A stream reads one block at a time, so it cannot use all of a volume", demand)
+	case capacity.ForMissBurst:
+		return "gets that miss the cache come in bursts, and each reads a block. Publishers wait for a burst, " +
+			"so it must finish " + within
 	case capacity.ForBacklog:
 		return demand + " for the load, plus writing and reading back every message if consumers fall behind"
 	case capacity.ForStartup:

@@ -92,9 +92,11 @@ func scarceRates(run *results.Run, required capacity.Requirements) (scarce []str
 // describeThroughput names throughput as a resource. If bursts decide how much is required, it says so, because the
 // share of the steady load may then have passed.
 func describeThroughput(required capacity.Requirements) string {
-	bursts := []capacity.Purpose{capacity.ForWriteback, capacity.ForPeriodicSync}
-	if slices.Contains(bursts, required.Throughput.DecidedBy) {
+	switch required.Throughput.DecidedBy {
+	case capacity.ForWriteback, capacity.ForPeriodicSync:
 		return "throughput for bursts of writes"
+	case capacity.ForMissBurst:
+		return "throughput for bursts of gets"
 	}
 	return "throughput"
 }

@@ -38,6 +38,8 @@ var orderCases = []orderCase{
 		"--memory-limit 512MiB", volumetype.Throughput},
 	{"gets beyond memory", "--get-rate 20 --rate 100 --size 8KiB --streams 1 --consumers 0 --replicas 1 " +
 		"--stream-config max_bytes=600MiB --memory-limit 1GiB", volumetype.Throughput},
+	{"one uncached get per second", "--get-rate 10 --rate 1 --size 8KiB --streams 1 --consumers 0 --replicas 1 " +
+		"--stream-config max_bytes=625MiB --memory-limit 1GiB", volumetype.Throughput},
 }
 
 func newOrdersCmd(r *runner) *cobra.Command {

@@ -70,7 +70,7 @@ func fixedReadCases() (all []readCase) {
 	return append(all, backlog, cached, cold, aged, justFits)
 }
 
-// edgeReadCases returns loads just below the failure thresholds on the share of throughput. Their volumes are slow,
+// edgeReadCases returns loads near the failure threshold on the share of throughput. Most of their volumes are slow,
 // because a queue of block loads then takes longer to drain.
 func edgeReadCases() []readCase {
 	return []readCase{
@@ -85,6 +85,14 @@ func edgeReadCases() []readCase {
 		{
 			Kind: workload.KindKV, Messages: 200_000, Size: 8 << 10, Replicas: 1,
 			Memory: 1 << 30, Throughput: 58, Rate: 15,
+		},
+		{ // real servers read more than the model has
+			Kind: workload.KindStream, Messages: 118_000, Size: 14 << 10, Replicas: 1, Cipher: workload.CipherAES,
+			Memory: 1 << 30, Throughput: 90, Rate: 92, GetRate: 11,
+		},
+		{ // real servers read less than the model has
+			Kind: workload.KindKV, Messages: 1_538_061, Size: 512, Replicas: 1,
+			Memory: 512 << 20, Throughput: 125, Rate: 16, GetRate: 9,
 		},
 	}
 }

@@ -102,15 +102,15 @@ func (p Config) groupRandomReadSpec(
 
 // sourceOf returns where the stream's get or put n finds its block. The operations of each source are evenly
 // spaced rather than random, so that even a short round has the right shares. The first burstLength operations
-// have the misses of burstMisses. Those after them have none, until the share is right again.
+// have the misses of workload.BurstMisses. Those after them have none, until the share is right again.
 func (s *emulatedStream) sourceOf(n int64, shares loadShares, burstLength int64) blockSource {
 	const (
 		coldStep   = math.Phi
 		cachedStep = math.Sqrt2
 	)
 	countMisses := func(operations int64) int64 {
-		inBurst := burstMisses(min(operations, burstLength), shares.cold)
-		return max(inBurst, s.countSelected(operations, shares.cold, coldStep))
+		inBurst := workload.BurstMisses(float64(min(operations, burstLength)), shares.cold)
+		return max(int64(inBurst), s.countSelected(operations, shares.cold, coldStep))
 	}
 	// Operation n is a miss if it raises the count of misses.
 	earlierMisses := countMisses(n)
@@ -127,26 +127,12 @@ func (s *emulatedStream) sourceOf(n int64, shares loadShares, burstLength int64)
 	return ownStore
 }
 
-// Real gets miss the cache at random, so their block loads queue at times, well below the volume's throughput. The
-// publishes of a stream wait until its queue of gets is empty. A round is too short to meet a long queue by chance, so
-// it begins with a burst of misses; docs/validation/demand.md compares that with real servers.
-const (
-	// missBurstDeviations is the excess of misses in standard deviations, which has a probability of about 0.1%.
-	missBurstDeviations = 3
-	// missBurstTime is long enough for the pause from which block writes fail a volume.
-	missBurstTime = 3 * time.Second
-)
+// missBurstTime is long enough for the pause from which block writes fail a volume.
+const missBurstTime = 3 * time.Second
 
-// burstMisses returns how many of the first operations of a burst miss the cache. The count of independent misses has
-// a binomial distribution.
-func burstMisses(operations int64, missRatio float64) int64 {
-	mean := float64(operations) * missRatio
-	deviation := math.Sqrt(mean * (1 - missRatio))
-	return min(operations, int64(mean+missBurstDeviations*deviation))
-}
-
-// scheduleMissBurst gives a burst of misses to the stream whose gets read the most. Streams are independent, so only one
-// has a burst. It would saturate a volume with live data, so it is left out there. The load must not have started.
+// scheduleMissBurst gives a burst of misses to the stream whose gets read the most, because a round is too short to meet
+// one by chance. Streams are independent, so only one has a burst. It would saturate a volume with live data, so it is
+// left out there. The load must not have started.
 func (e *Emulator) scheduleMissBurst() {
 	if e.config.BesideLiveData {
 		return

@@ -54,7 +54,7 @@ func TestMissBurstQueuesGets(t *testing.T) {
 	const interval = time.Second / 8
 	s := &emulatedStream{Stream: &jsload.Stream{Group: group{Count: 1}}}
 	for loadTime, want := range map[time.Duration]time.Duration{
-		163 * time.Millisecond: 19 * 163 * time.Millisecond, // 12 misses expected in 24 gets, and 3 × 2.45 more
+		163 * time.Millisecond: 21 * 163 * time.Millisecond, // 12 misses expected in 24 gets, and 4 × 2.45 more
 		70 * time.Millisecond:  70 * time.Millisecond,
 	} {
 		var busy time.Duration
