@@ -64,7 +64,7 @@ func TestOrderExplainsItself(t *testing.T) {
 			"60 MB/s of messages cause 72.8 MB/s of writes and 62.6 MB/s of reads, at most 60% of what the volume delivers",
 			"A model. Its rates add 25%", "not for growth", "No cloud volume was tested", "storebench check", "the instance",
 			"270 MiB/s*", "1 MiB/s is 1.05 MB/s", "failureThreshold to 1500 (periodSeconds 10)",
-			"You turn on Linux's writeback throttling if it is off (see Notes). Only if you cannot, order", "wbt_lat_usec",
+			"You turn on Linux's writeback throttling (wbt_lat_usec) if it is off. Only if you cannot, order", "wbt_lat_usec",
 		}, "--threshold"},
 		{"--replicas 1 --streams 10", []string{"all 10 streams", "If the R1 streams are spread"}, "Recovery"},
 		{"--replicas 1 --streams 1", []string{"holds the stream"}, "R1 streams"},

@@ -19,15 +19,27 @@ func BurstMisses(gets, missRatio float64) float64 {
 	return min(gets, mean+missBurstDeviations*deviation)
 }
 
-// MissBurstBytes returns the most bytes that the gets of one stream read from the volume in a burst of some seconds. It
-// is 0 if no get misses the cache.
-func (w Workload) MissBurstBytes(seconds float64) (bytes float64) {
-	for i, reads := range w.RandomReads() {
-		gets := seconds * reads.Gets / float64(w.Streams[i].Count)
-		bytes = max(bytes, BurstMisses(gets, reads.MissRatio)*reads.BlockBytes)
-	}
-	return bytes
+// MissBurst is the reads of one stream's gets during a burst of misses.
+type MissBurst struct {
+	// Group is the index of the stream's group in Workload.Streams.
+	Group int
+	// Bytes are read from the volume during the burst, and MeanBytes in an average period of the same length.
+	Bytes, MeanBytes float64
 }
 
-// HasUncachedGets reports whether any get reads from the volume once the page cache is warm.
-func (w Workload) HasUncachedGets() bool { return w.MissBurstBytes(1) > 0 }
+// LargestMissBurst returns the burst of some seconds that reads the most bytes, among the streams that take publishes.
+// It is zero if none of their gets misses the cache.
+func (w Workload) LargestMissBurst(seconds float64) (largest MissBurst) {
+	for i, reads := range w.RandomReads() {
+		g := w.Streams[i]
+		gets := seconds * reads.Gets / float64(g.Count)
+		bytes := BurstMisses(gets, reads.MissRatio) * reads.BlockBytes
+		if g.Rate > 0 && bytes > largest.Bytes {
+			largest = MissBurst{Group: i, Bytes: bytes, MeanBytes: gets * reads.MissRatio * reads.BlockBytes}
+		}
+	}
+	return largest
+}
+
+// HasMissBursts reports whether any publishes wait for gets that read from the volume once the page cache is warm.
+func (w Workload) HasMissBursts() bool { return w.LargestMissBurst(1).Bytes > 0 }

@@ -321,7 +321,7 @@ func (s sizing) throughputNeeds() []Need {
 	return []Need{
 		s.shareNeed(load, metrics.ThroughputShare),
 		s.randomReadsNeed(load),
-		s.missBurstNeed(),
+		s.missBurstNeed(load),
 		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
 		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
 		s.backlogNeed(load),
@@ -388,11 +388,13 @@ func (s sizing) randomReadsNeed(load float64) Need {
 	return n
 }
 
-// missBurstNeed returns the need to answer a burst of uncached gets, for which publishes wait.
-func (s sizing) missBurstNeed() Need {
+// missBurstNeed returns the need to answer a burst of uncached gets, for which publishes wait. load is the bytes per
+// second of the whole workload.
+func (s sizing) missBurstNeed(load float64) Need {
 	rateFor := func(seconds float64) float64 {
-		work := s.workload.MissBurstBytes(seconds) / streamEfficiency
-		return rateToFinish(s.sequentialLoad(), work)(seconds)
+		burst := s.workload.LargestMissBurst(seconds)
+		otherLoad := load - burst.MeanBytes/seconds
+		return rateToFinish(otherLoad, burst.Bytes/streamEfficiency)(seconds)
 	}
 	return s.thresholdNeed(ForMissBurst, 0, "block_write.max", rateFor)
 }

@@ -92,10 +92,7 @@ func (g *growth) valueAt(f Finding, value float64) func(factor float64) float64 
 	case metrics.IOPSShare:
 		return g.iopsShare
 	case metrics.ThroughputShare:
-		if reads := RandomReadsOf(g.run); reads != nil {
-			return func(factor float64) float64 { return TotalShare(g.randomReads(*reads, factor).uses()) }
-		}
-		return func(factor float64) float64 { return TotalShare(g.throughputUses(factor)) }
+		return g.throughputShare()
 	case metrics.WritebackWait:
 		return func(factor float64) float64 { return burstOn(g.run, g.run.Workload.Scaled(factor)) / g.writes.Value }
 	case metrics.WarmupWait:
@@ -111,11 +108,37 @@ func (g *growth) valueAt(f Finding, value float64) func(factor float64) float64 
 		}
 		return func(factor float64) float64 { return value / factor } // as if the threshold rose
 	}
-	if metric == metrics.BlockWrite && g.run.Workload.WaitsForFsync() {
-		return func(factor float64) float64 { return value * max(factor, g.queueing(factor)) }
+	if metric == metrics.BlockWrite {
+		growthAt := g.blockWriteGrowth()
+		return func(factor float64) float64 { return value * growthAt(factor) }
 	}
 	// A stream's fsyncs are proportional to the rate, and so are the bursts of writeback that operations wait for.
 	return func(factor float64) float64 { return value * factor }
+}
+
+// blockWriteGrowth returns a function that predicts how many times as long a block write takes at a factor.
+func (g *growth) blockWriteGrowth() func(factor float64) float64 {
+	w := g.run.Workload
+	hasMissBursts := w.HasMissBursts()
+	shareAt := g.throughputShare()
+	return func(factor float64) float64 {
+		longer := factor
+		if hasMissBursts {
+			longer = missBurstGrowth(factor, shareAt(1), shareAt(factor))
+		}
+		if w.WaitsForFsync() {
+			longer = max(longer, g.queueing(factor))
+		}
+		return longer
+	}
+}
+
+// throughputShare returns a function that predicts metrics.ThroughputShare at a factor.
+func (g *growth) throughputShare() func(factor float64) float64 {
+	if reads := RandomReadsOf(g.run); reads != nil {
+		return func(factor float64) float64 { return TotalShare(g.randomReads(*reads, factor).uses()) }
+	}
+	return func(factor float64) float64 { return TotalShare(g.throughputUses(factor)) }
 }
 
 // isRelative reports whether the threshold of a finding was given as a multiple of the message rate.

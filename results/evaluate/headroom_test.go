@@ -104,6 +104,14 @@ func TestHeadroomOfOtherResources(t *testing.T) {
 	}
 }
 
+// From a share of 31% to one of 44%, the pause doubles: 1.4 × (0.69 / 0.56)² is 2.1.
+func TestHeadroomOfUncachedGets(t *testing.T) {
+	h := evaluate.Run(getsRun(t, 8, 500*time.Millisecond)).Headroom
+	if h == nil || h.Resource != metrics.BlockWrite || math.Abs(h.Ratio-1.4) > 0.05 {
+		t.Errorf("%+v, want 1.4× for block writes", h)
+	}
+}
+
 // With sync always, the latency rises faster than the rate as the IOPS run out.
 func TestHeadroomOfSyncedWritesNearSaturation(t *testing.T) {
 	headroomWith := func(iops float64) float64 {

@@ -96,17 +96,17 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 	switch {
 	case fraction >= 1:
 		return 1
-	case f.AboutClients() && run.Workload.HasUncachedGets():
-		// The pause behind a burst of misses is proportional to the load over the square of the spare throughput.
-		spare := spareRatio(run, metrics.ThroughputShare, fraction)
-		return spare * spare / fraction
+	case f.AboutClients() && run.Workload.HasMissBursts():
+		share := shareOf(run, metrics.ThroughputShare)
+		return missBurstGrowth(1/fraction, fraction*share, share)
 	case f.AboutClients(), f.Metric() == metrics.StreamUtilization, f.Metric() == metrics.WriteFullStateSync:
 		// With spare capacity, waits grow no faster than the bursts of writeback, which are proportional to
 		// the load.
 		return 1 / fraction
 	case f.Metric() == metrics.Election:
 		// All Raft groups voted, but they had more spare IOPS than the whole workload would leave.
-		return spareRatio(run, metrics.IOPSShare, fraction)
+		share := shareOf(run, metrics.IOPSShare)
+		return spareRatio(fraction*share, share)
 	}
 	return 1
 }
@@ -115,16 +115,22 @@ func growthToFullLoad(run *results.Run, f Finding) float64 {
 // latency stays finite on a saturated volume.
 const maxShare = 0.95
 
-// spareRatio returns the spare capacity that a fraction of the workload leaves, over that which the whole workload
-// leaves. metric is a share of the volume's capacity. The ratio is 1 if that share is unknown.
-func spareRatio(run *results.Run, metric metrics.Metric, fraction float64) float64 {
+// shareOf returns the share of the volume that the whole workload takes, up to maxShare, or 0 if that is unknown.
+func shareOf(run *results.Run, metric metrics.Metric) float64 {
 	demand := DemandOf(&run.Recording)
 	if demand == nil {
-		return 1
+		return 0
 	}
-	uses := Uses(run, *demand, metric)
-	share := min(maxShare, TotalShare(uses))
-	spareAtReducedLoad := 1 - fraction*share
-	spareAtFullLoad := 1 - share
-	return spareAtReducedLoad / spareAtFullLoad
+	return min(maxShare, TotalShare(Uses(run, *demand, metric)))
+}
+
+// spareRatio returns the spare capacity at one share of a volume, over the spare capacity at another.
+func spareRatio(from, to float64) float64 { return (1 - min(from, maxShare)) / (1 - min(to, maxShare)) }
+
+// missBurstGrowth returns how many times as long the pause behind a burst of uncached gets is at a factor on the rates,
+// which changes the share of throughput from one value to another. The excess of misses grows with the square root of
+// the pause, so the pause is proportional to the rate over the square of the spare throughput.
+func missBurstGrowth(factor, from, to float64) float64 {
+	spare := spareRatio(from, to)
+	return factor * spare * spare
 }

@@ -45,23 +45,30 @@ func TestReducedLoad(t *testing.T) {
 	}
 }
 
-// A quarter of these gets took 13% of the throughput. With all of them, the pause behind a burst is 14 times as long.
-func TestGetsUnderReducedLoad(t *testing.T) {
+// getsRun returns a check with uncached gets on 125 MB/s, of which each get per second takes 3.3%.
+func getsRun(t *testing.T, getRate float64, maxWrite time.Duration) *results.Run {
+	t.Helper()
 	uncachedGets := func(w *workload.Workload) {
 		workloadtest.HugeBucket(&w.Streams[0], &w.Server)
-		w.Streams[0].GetRate = 15
+		w.Streams[0].GetRate = getRate
 		w.Streams[0].Stored = 100e9
 	}
+	run := capacityRun(t, uncachedGets, 3000, 125e6, 0)
+	runtest.AddScalar(run, metrics.BlockLoad, 125e6)
+	run.Steps[0].Metrics = append(run.Steps[0].Metrics, metrics.BlockWrite)
+	run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, maxWrite))))
+	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
+	return run
+}
+
+// A quarter of these gets took 13% of the throughput. With all of them, the pause behind a burst is 14 times as long.
+func TestGetsUnderReducedLoad(t *testing.T) {
 	for maxWrite, want := range map[time.Duration]results.Status{
 		50 * time.Millisecond:  results.Pass,
 		100 * time.Millisecond: results.Inconclusive,
 	} {
-		run := capacityRun(t, uncachedGets, 3000, 125e6, 0)
-		runtest.AddScalar(run, metrics.BlockLoad, 125e6)
+		run := getsRun(t, 15, maxWrite)
 		run.Steps[0].Fraction = 0.25
-		run.Steps[0].Metrics = append(run.Steps[0].Metrics, metrics.BlockWrite)
-		run.Rounds[0].Add(measure.Latency(metrics.BlockWrite, runtest.Distribution(runtest.Ops(1, maxWrite))))
-		run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "block_write.max < 1s", profiles.LevelWarn))
 		if v := evaluate.Run(run); v.MeasuredStatus() != want {
 			t.Errorf("a max of %v: %v with %+v, want %v", maxWrite, v.MeasuredStatus(), v.Problems(), want)
 		}

@@ -144,7 +144,11 @@ func (d *description) describeColdCache(run *results.Run, warmup workload.Warmup
 // is the demand for cold blocks and the capacity that serves it.
 func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (described bool) {
 	const minFraction = 0.5
-	if d.randomReadFraction(run, use) < minFraction {
+	burst := d.missBurstBytes(run)
+	burstSeconds := burst / use.Capacity.Value
+	overloaded := use.Share() >= 1
+	burstExplains := burst > 0 && !overloaded && burstSeconds >= *d.Value*minFraction
+	if !burstExplains && d.randomReadFraction(run, use) < minFraction {
 		return false
 	}
 	required := capacity.RequireFor(run)
@@ -159,7 +163,7 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 		// or the CPUs limit the stream, and more throughput alone would not help.
 		volumeThroughput := evaluate.CapacityOf(&run.Recording, metrics.ReadThroughput).Value
 		if use.Capacity.Value < volumeThroughput/2 || required.Throughput.Required <= volumeThroughput {
-			streamFactor := math.Ceil(2 * use.Share()) // so that each stream is at most half busy
+			streamFactor := max(2, math.Ceil(2*use.Share())) // so that each stream is at most half busy
 			fasterReads = fmt.Sprintf("spread the data over %.0f times as many streams or buckets, on a volume with %s",
 				streamFactor, throughput)
 		}
@@ -167,9 +171,23 @@ func (d *description) describeCacheMisses(run *results.Run, use evaluate.Use) (d
 	d.cause = "random reads"
 	d.evidence = []string{fmt.Sprintf(evidenceFormat,
 		formatValue(use.Demand, units.BytesPerSecond), formatValue(use.Capacity.Value, units.BytesPerSecond))}
+	if burstExplains {
+		d.evidence = []string{fmt.Sprintf("publishes wait for a burst of uncached gets, which reads %s at %s",
+			formatValue(burst, units.Bytes), formatValue(use.Capacity.Value, units.BytesPerSecond))}
+	}
 	d.fix = "give each server " + describeMemoryToCache(required.Memory) + ", or " + fasterReads +
 		". This assumes uniform access: " + workingSetAdvice
 	return true
+}
+
+// missBurstBytes returns what a burst of uncached gets reads during the pause of a finding, or 0 if the finding is not
+// about a pause.
+func (d description) missBurstBytes(run *results.Run) float64 {
+	isPause := d.Metric() == metrics.BlockWrite || d.Metric() == metrics.Get
+	if !isPause || d.Value == nil || d.Threshold.BaseUnit() != units.Seconds {
+		return 0
+	}
+	return run.Workload.LargestMissBurst(*d.Value).Bytes
 }
 
 // randomReadFraction returns how much random reads contribute to a finding, where 1 is all of it. For a

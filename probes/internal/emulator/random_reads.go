@@ -7,11 +7,9 @@ package emulator
 // of its own stream.
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -130,21 +128,19 @@ func (s *emulatedStream) sourceOf(n int64, shares loadShares, burstLength int64)
 // missBurstTime is long enough for the pause from which block writes fail a volume.
 const missBurstTime = 3 * time.Second
 
-// scheduleMissBurst gives a burst of misses to the stream whose gets read the most, because a round is too short to meet
-// one by chance. Streams are independent, so only one has a burst. It would saturate a volume with live data, so it is
-// left out there. The load must not have started.
+// hasMissBurst reports whether a round begins with a burst of misses. That would saturate a volume with live data.
+func (p Config) hasMissBurst() bool { return p.Workload.HasMissBursts() && !p.BesideLiveData }
+
+// scheduleMissBurst gives the largest burst of misses to its stream, because a round is too short to meet one by
+// chance. Streams are independent, so only one has a burst. The load must not have started.
 func (e *Emulator) scheduleMissBurst() {
-	if e.config.BesideLiveData {
+	if !e.config.hasMissBurst() {
 		return
 	}
-	getRate := func(s *emulatedStream) float64 { return s.Group.ServerGetRate() / float64(s.Group.Count) }
-	coldThroughput := func(s *emulatedStream) float64 {
-		return getRate(s) * s.group.random.gets.cold * float64(s.group.random.blocks.blockBytes)
-	}
-	busiest := slices.MaxFunc(e.streams, func(a, b *emulatedStream) int {
-		return cmp.Compare(coldThroughput(a), coldThroughput(b))
-	})
-	busiest.burstGets = int64(getRate(busiest) * missBurstTime.Seconds())
+	burst := e.config.Workload.LargestMissBurst(missBurstTime.Seconds())
+	s := e.groups[burst.Group].streams[0]
+	getRate := s.Group.ServerGetRate() / float64(s.Group.Count)
+	s.burstGets = int64(getRate * missBurstTime.Seconds())
 }
 
 // countSelected returns how many of the stream's first operations are selected, if a share of all operations

@@ -69,6 +69,17 @@ func TestMissBurstQueuesGets(t *testing.T) {
 	}
 }
 
+// The quick profile runs the workload for 8 s, and the default one for 40 s.
+func TestWritebackFollowsMissBurst(t *testing.T) {
+	config := Config{Workload: workloadtest.OneGroup(workloadtest.HugeBucket)}
+	for duration, want := range map[time.Duration]time.Duration{8 * time.Second: missBurstTime, 40 * time.Second: 10 * time.Second} {
+		round := workloadRound{Emulator: &Emulator{config: config}, duration: duration}
+		if got := round.burstDelay(); got != want {
+			t.Errorf("a round of %v writes back after %v, want %v", duration, got, want)
+		}
+	}
+}
+
 func TestRoundHasOneMissBurst(t *testing.T) {
 	t.Parallel()
 	for besideLiveData, want := range map[bool]int64{false: 12, true: 0} {

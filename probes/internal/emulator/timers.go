@@ -47,8 +47,14 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 // burstTime limits the burst of writeback. It is long enough for the pause that makes clients time out.
 const burstTime = maxBacklog
 
-// burstDelay returns the time from the start of the round until its burst of writeback.
-func (w *workloadRound) burstDelay() time.Duration { return w.duration / 4 }
+// burstDelay returns the time from the start of the round until its burst of writeback. That follows the burst of
+// misses even in a short round, because the two rarely coincide.
+func (w *workloadRound) burstDelay() time.Duration {
+	if w.config.hasMissBurst() {
+		return max(w.duration/4, min(missBurstTime, w.duration/2))
+	}
+	return w.duration / 4
+}
 
 // writeBackAll waits for burstDelay, and then writes back the dirty blocks of all streams at once. That
 // is when streams pause longest, for a time that depends on the queue of the volume. On a server, memory pressure or a
