@@ -20,9 +20,10 @@ func TestWorkloadNamesGroups(t *testing.T) {
 			t.Errorf("%s of %q, want %q", metric, got, busyGroups)
 		}
 	}
+	workloadRound := rounds[len(rounds)-1] // it follows the round of block loads
 	for _, g := range workloadtest.MixedGroups().Streams {
 		d := rounds.Readings(metrics.BlockWrite).Of(g.Name).Merged()
-		if due := int64(g.Rate * rounds[0].Elapsed); d.Count()+d.Lost() < due {
+		if due := int64(g.Rate * workloadRound.Elapsed); d.Count()+d.Lost() < due {
 			t.Errorf("%s: %d messages stored and %d lost, want the %d that were due", g.Name, d.Count(), d.Lost(), due)
 		}
 	}
