@@ -1,6 +1,7 @@
 package emulator
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -68,7 +69,7 @@ func (e *Emulator) RunRound(
 		round.Add(measure.Latency(metrics.PeriodicSync, syncs))
 	}
 	round.Add(meter.measurements()...)
-	return measure.Rounds{round}, err
+	return measure.Rounds{round}, cmp.Or(err, w.Err()) // an awaited operation may have failed
 }
 
 // watchBacklog samples the backlog and the demand until the round ends. The round ends when its duration is

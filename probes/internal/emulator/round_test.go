@@ -1,9 +1,14 @@
 package emulator
 
 import (
+	"errors"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"storebench/internal/testutil/workloadtest"
+	"storebench/results/measure"
 )
 
 // Only a backlog that lasts until the end counts, or one that ends the round.
@@ -37,5 +42,20 @@ func TestNoBurstBesideLiveData(t *testing.T) {
 				t.Errorf("beside live data %v: waited %v for a burst (%v), want %v", besideLiveData, time.Since(start), err, want)
 			}
 		})
+	}
+}
+
+// An operation that was due in a round may fail after the round's end, while its latency is awaited.
+func TestRoundReportsLateFailure(t *testing.T) {
+	t.Parallel()
+	e := openIdle(t, workloadtest.OneGroup())
+	failAtEnd := func() measure.SystemStats {
+		e.failOn(syscall.EIO)
+		return measure.SystemStats{}
+	}
+	startSampler := func() func() measure.SystemStats { return failAtEnd }
+	rounds, err := e.RunRound(t.Context(), 100*time.Millisecond, "", startSampler)
+	if len(rounds) != 1 || !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %d rounds and the error %v, want one round and EIO", len(rounds), err)
 	}
 }
