@@ -13,7 +13,7 @@ import (
 // write throughput, and with it the headroom, is multiplied by speed. root is the path of the repository.
 func Night(t testing.TB, root, class string, hours int, speed float64) *results.Run {
 	t.Helper()
-	run := Read(t, root+"/docs/samples/check.json.zst")
+	run := Read(t, root+"/internal/testutil/runtest/testdata/night.json.zst") // the wait behind writeback sets its headroom
 	started := time.Date(2027, 1, 1, hours, 0, 0, 0, time.UTC)
 	run.Ended = started.Add(run.Ended.Sub(run.Started))
 	run.Started = started
