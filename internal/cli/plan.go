@@ -33,8 +33,8 @@ same streams, consumers, keys and limits. It finds both loads to about 25%.
 
 DIR is a writable directory on a Linux volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
-1 KiB, 4 streams (R3) and 43 consumers. A run takes about four minutes, and at
-most 22 on a slow volume.
+1 KiB, 4 streams (R3) and 43 consumers. A run takes four to six minutes, and
+at most 22 on a slow volume.
 
 With --requirements and no DIR, print the IOPS, throughput and space to order
 for a server that holds all the streams, and a volume from each cloud vendor.

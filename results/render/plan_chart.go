@@ -199,12 +199,12 @@ func meanCPUShare(t capacity.Trial) float64 {
 }
 
 // loadChart plots a value of each trial against its load. value returns NaN if the trial did not measure it.
-// Each point is labeled with its verdict and the reason, which may be another value than that of the chart. Vertical
-// lines mark the workload, the recommended load and the limit.
+// Where there is room, a point is labeled with its verdict and the reason, which may be another value than that of the
+// chart. Vertical lines mark the workload, the recommended load and the limit.
 func (r Plan) loadChart(name string, unit units.Unit, value func(capacity.Trial) float64) *chart {
 	c := &chart{
 		X: byLoad, XLabel: "msg/s", Unit: unit, title: "Trials: " + name,
-		note: "Each point is a trial, labeled with its verdict and what limited it.",
+		note: "Each point is a trial, in the color of its verdict.",
 	}
 	s := series{Label: name, Color: seriesColor(0), Style: boldLine}
 	for _, t := range r.Capacity.Trials {

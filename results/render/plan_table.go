@@ -17,11 +17,12 @@ var trialColumns = []string{"verdict", "#IOPS", "#throughput", "#write", "#elect
 // shortMetricNames has the short names of metrics in the "limited by" column. Other metrics keep their own
 // name.
 var shortMetricNames = map[metrics.Metric]string{
-	metrics.IOPSShare:         "IOPS",
-	metrics.ThroughputShare:   "throughput",
-	metrics.WritebackWait:     "writeback",
-	metrics.BlockWrite:        "write",
-	metrics.StreamUtilization: "serial fsyncs",
+	metrics.IOPSShare:          "IOPS",
+	metrics.ThroughputShare:    "throughput",
+	metrics.WritebackWait:      "writeback",
+	metrics.BlockWrite:         "write",
+	metrics.WriteFullStateSync: "WriteFullState",
+	metrics.StreamUtilization:  "serial fsyncs",
 }
 
 // trialCells returns the verdict of a trial, its shares, its max latencies, and what it did not pass.

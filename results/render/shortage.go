@@ -149,5 +149,10 @@ func fasterSync(run *results.Run, seconds float64) string {
 	if forSync <= max(required, measured) {
 		return fasterVolume(run)
 	}
-	return "a volume with " + formatValue(forSync, units.BytesPerSecond)
+	return moreThroughput(forSync)
+}
+
+// moreThroughput returns the volume to use if a model requires a number of bytes per second.
+func moreThroughput(required float64) string {
+	return "a volume with more throughput (the model requires " + formatValue(required, units.BytesPerSecond) + ")"
 }
