@@ -292,7 +292,11 @@ func (g gate) impact() string {
 	if slices.ContainsFunc(g.regressions(), func(c results.Change) bool { return c.Unit == units.Seconds }) {
 		return "operations take longer than before, so expect slower acks, failovers or restarts"
 	}
-	return "it has less capacity for growth and for a catch-up than before"
+	const lessCapacity = "it has less capacity for growth and for a catch-up than before"
+	if slices.ContainsFunc(g.regressions(), func(c results.Change) bool { return c.ID == results.CapacityHeadroomID }) {
+		return lessCapacity + ". Unlike the headroom, capacity_headroom ignores tail latencies"
+	}
+	return lessCapacity
 }
 
 // unconfirmedReason returns why a regression is not confirmed.

@@ -122,6 +122,28 @@ func TestRegressionReport(t *testing.T) {
 	}
 }
 
+// The headline of a regression says that the workload still fits only if that is known.
+func TestRegressionHeadline(t *testing.T) {
+	const stillFits = "but can still sustain the workload"
+	for name, tt := range map[string]struct {
+		change func(*results.Run)
+		want   bool
+	}{
+		"both runs pass":      {func(*results.Run) {}, true},
+		"the first one warns": {func(r *results.Run) { r.Gate.FirstRun.Verdict = results.Warn }, false},
+		"interrupted":         {func(r *results.Run) { r.Incidents = []results.Incident{{Kind: results.Interrupted}} }, false},
+	} {
+		history := historyOf(night(t, "gp3", 0, 1))
+		first, second := night(t, "gp3", 1, 0.5), night(t, "gp3", 2, 0.4)
+		history.Apply(first, nil)
+		history.Apply(second, first)
+		tt.change(second)
+		if got := NewCheck(second).describeVerdict(); strings.Contains(got, stillFits) != tt.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
 func TestTrend(t *testing.T) {
 	upgraded := night(t, "gp3", 4, 0.5)
 	upgraded.Profile.Version++

@@ -246,7 +246,7 @@ func bottleneckUpgrade(trial *capacity.Trial) string {
 	case aboutStartup:
 		return "a volume with more read throughput, or a longer time to start"
 	case m == metrics.WarmupWait:
-		return moreThroughput(capacity.WarmupThroughput(w, f.Threshold.Value))
+		return volumeWithMore("read throughput", capacity.WarmupThroughput(w, f.Threshold.Value))
 	case m == metrics.WriteFullStateSync:
 		return fasterSync(trial.Run, f.Threshold.Value)
 	case m == metrics.Election:

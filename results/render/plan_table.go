@@ -88,8 +88,8 @@ func (r Plan) trialsPart() page.Part {
 	if r.Run.Workload.Replicated() {
 		ran += ", and then a failover"
 	}
-	p.Footnote = "The row of the workload is its check. Each other trial ran its streams and consumers for " + ran + ". " +
-		"IOPS and throughput are the shares of the volume that it used, and the times are maxima."
+	p.Footnote = "The row at the workload's rate is a full check. Each other trial ran the same streams and consumers " +
+		"for " + ran + ". IOPS and throughput are the shares of the volume that it used, and the times are maxima."
 	for _, t := range trials {
 		p.Rows = append(p.Rows, append([]string{formatCount(t.Rate)}, trialCells(t)...))
 		p.RowStatus = append(p.RowStatus, t.Status.String())

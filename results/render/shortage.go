@@ -149,10 +149,10 @@ func fasterSync(run *results.Run, seconds float64) string {
 	if forSync <= max(required, measured) {
 		return fasterVolume(run)
 	}
-	return moreThroughput(forSync)
+	return volumeWithMore("throughput for bursts of writes", forSync)
 }
 
-// moreThroughput returns the volume to use if a model requires a number of bytes per second.
-func moreThroughput(required float64) string {
-	return "a volume with more throughput (the model requires " + formatValue(required, units.BytesPerSecond) + ")"
+// volumeWithMore returns the volume to use if a model requires a kind of throughput, in bytes per second.
+func volumeWithMore(throughput string, required float64) string {
+	return fmt.Sprintf("a volume with more %s (the model requires %s)", throughput, formatValue(required, units.BytesPerSecond))
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ func (r Check) describeVerdict() string {
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Metric().Is(metrics.Memory) }):
 		return "A server uses more memory than the threshold allows."
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleRegression }):
-		return "This " + target + " has regressed from its earlier runs."
+		return r.describeRegressed()
 	case r.failsOnly(func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleSpace }):
 		return "This volume has too little space for the workload."
 	case r.failsOnly(isCustomThreshold):
@@ -70,6 +71,20 @@ func (r Check) failsOnly(matches func(evaluate.Finding) bool) bool {
 		}
 	}
 	return true
+}
+
+// describeRegressed returns the headline of a run whose only failure is a regression. It says that the workload still
+// fits if both runs of the check pass without the gate.
+func (r Check) describeRegressed() string {
+	regressed := "This " + targetName(r.Run) + " has regressed from its earlier runs"
+	ungated := *r.Run
+	ungated.Gate = nil
+	first := cmp.Or(r.Run.Gate, &results.Gate{}).FirstRun
+	firstPassed := first == nil || first.Verdict == results.Pass
+	if firstPassed && evaluate.Run(&ungated).Status == results.Pass {
+		return regressed + ", but can still sustain the workload."
+	}
+	return regressed + "."
 }
 
 // onlyUnconfirmedRegression reports whether a regression that is not confirmed is all that is inconclusive.
