@@ -33,7 +33,7 @@ same streams, consumers, keys and limits. It finds both loads to about 25%.
 
 DIR is a writable directory on a Linux volume without live JetStream data.
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
-1 KiB, 4 streams (R3) and 43 consumers. A run takes four to six minutes, and
+1 KiB, 4 streams (R3) and 43 consumers. A run takes three to six minutes, and
 at most 22 on a slow volume.
 
 With --requirements and no DIR, print the IOPS, throughput and space to order
