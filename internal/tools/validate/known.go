@@ -72,6 +72,8 @@ var knownMisses = []knownMiss{
 	{"random-reads", "edge 5: kv, 16 msg/s, 9 gets/s, 1538061 of 512B, R1, memory 512MiB, 125 MB/s", falseFail,
 		"The model reads a fifth more than this server, so the share is 86%. Other buckets read as much as it has."},
 
+	{"doctor", "slow-all", undecided,
+		"The logs have no slow operation, so a sample of 3 s decides. One of four runs named only two servers."},
 	{"doctor", "cpu-quota", undecided,
 		"The monitoring ports do not show a quota, so doctor needs slow answers. One of four runs named no cause."},
 
