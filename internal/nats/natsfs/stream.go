@@ -116,7 +116,7 @@ func (s *Store) SkipMsg() error {
 // message's block. It first writes the message to its file, as the flush loop has done by the time that a
 // client asks for an erase. nats-server would otherwise erase it in memory only.
 func (s *Store) EraseMsg(seq uint64) (bool, error) {
-	if err := s.flushLastBlock(); err != nil {
+	if err := s.FlushLastBlock(); err != nil {
 		return false, fmt.Errorf("write the messages of stream %q: %w", s.cfg.Name, err)
 	}
 	erased, err := s.ss.EraseMsg(seq)
@@ -126,8 +126,8 @@ func (s *Store) EraseMsg(seq uint64) (bool, error) {
 	return erased, nil
 }
 
-// flushLastBlock writes the pending messages of a store with AsyncFlush, without an fsync.
-func (s *Store) flushLastBlock() error {
+// FlushLastBlock writes the pending messages of a store with AsyncFlush, without an fsync.
+func (s *Store) FlushLastBlock() error {
 	lock := s.layout.storeMutex(s.fs)
 	lock.RLock()
 	block := s.layout.lastBlock(s.fs)

@@ -156,6 +156,10 @@ func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
 	if err := s.fillInChunks(ctx, filler, s.store, s.steady.Dirty, noSync); err != nil {
 		return err
 	}
+	// On busy CPUs, the store's flush loop can lag by megabytes, which would count as demand of the first round.
+	if err := s.store.FlushLastBlock(); err != nil {
+		return err
+	}
 	state := s.store.State()
 	s.lastPrefilled = state.LastSeq
 	if s.steady.Prefill == 0 || state.Msgs == 0 {

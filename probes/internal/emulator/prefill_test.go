@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/jsload"
+	"storebench/internal/sys/writeback"
 	"storebench/internal/testutil/workloadtest"
 	"storebench/internal/units"
 	"storebench/probes/internal/blocking"
@@ -39,6 +40,34 @@ func TestPrefillDeadline(t *testing.T) {
 	s := newEmulatedStream(e, jsload.NewLayout(e.workload, "LATE", "late").Streams[0])
 	if err := s.fillOld(t.Context(), late); err != nil || late.cache.Cold() {
 		t.Errorf("cache %+v, error %v; want one that is not known to be cold", late.cache, err)
+	}
+}
+
+// The newest messages must be in the page cache before a round starts, or their writes count as its demand.
+func TestPrefillLeavesNoPendingWrites(t *testing.T) {
+	t.Parallel()
+	e := openIdle(t, workloadtest.OneGroup(func(g *group, _ *server) { g.Rate, g.Count, g.Consumers = 100, 1, nil }))
+	s := e.streams[0]
+	blockBytes := func() (bytes int64) {
+		for _, path := range writeback.Blocks(s.store.Dir()) {
+			info, err := os.Stat(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			bytes += info.Size()
+		}
+		return bytes
+	}
+	s.steady.Dirty = 1 // the flush loop of the store holds back so few bytes
+	if err := s.fillNew(t.Context(), newPrefiller(0)); err != nil {
+		t.Fatal(err)
+	}
+	written := blockBytes()
+	if _, err := s.store.Snapshot(); err != nil { // writes the pending messages
+		t.Fatal(err)
+	}
+	if pending := blockBytes() - written; pending != 0 {
+		t.Errorf("%d bytes were still pending", pending)
 	}
 }
 
