@@ -178,6 +178,16 @@ func TestRules(t *testing.T) {
 	jszHangs := func(i int) func([]Sample) {
 		return func(s []Sample) { timing(s[i].After, "jsz").Hung, s[i].After.Jsz = true, nil }
 	}
+	// The cases that use this have the latencies of real servers with a CPU quota.
+	slowLockFree := func(before, after time.Duration) func([]Sample) {
+		return func(s []Sample) { timing(s[0].Before, "connz").Took, timing(s[0].After, "connz").Took = before, after }
+	}
+	healthzHangs := both(func(s *monitor.Snapshot) {
+		*timing(s, "healthz") = monitor.Timing{Endpoint: "healthz", Took: 4 * time.Second, Hung: true, Error: "S"}
+		s.Health = nil
+	})
+	allSlow := slowLockFree(1256*time.Millisecond, 2648*time.Millisecond)
+	noLeader := both(func(s *monitor.Snapshot) { s.Jsz.Meta.Leader = "" })
 	noRoute := func(s []Sample) {
 		s[0].After.Routes.Routes = slices.DeleteFunc(s[0].After.Routes.Routes, func(r monitor.Route) bool { return r.Remote == "nats-2" })
 	}
@@ -201,22 +211,28 @@ func TestRules(t *testing.T) {
 		"no response": {both(func(s *monitor.Snapshot) {
 			*s = monitor.Snapshot{Server: "http://10.0.0.1:8222", Timings: []monitor.Timing{{Endpoint: "routez", Took: 4 * time.Second, Hung: true, Error: "S"}}}
 		}), "unknown unknown unresponsive nats-0"},
-		"high CPU":                           {highCPU, "warning none cpu cpu-saturated nats-0"},
-		"high CPU and unhealthy":             {all(highCPU, notCurrent), "failing unknown cpu cpu-saturated nats-0"},
-		"high memory":                        {highMemory, "warning none memory memory-limit nats-0"},
-		"high memory and catch-up":           {all(highMemory, catchup), "warning likely catchup-memory catchup-memory nats-0"},
-		"catch-up":                           {catchup, "unknown unknown replica-lag nats-0"},
-		"ingest backlog":                     {ingest, "unknown unknown backlog nats-0"},
-		"high CPU and backlog":               {all(highCPU, ingest), "failing unknown cpu cpu-saturated nats-0"},
-		"high CPU and jsz hangs":             {all(highCPU, jszHangs(0)), "failing unknown cpu cpu-saturated nats-0"},
-		"lasting health failure":             {notCurrent, "failing unknown unhealthy nats-0"},
-		"new health failure":                 {all(notCurrent, func(s []Sample) { s[0].Before.Health = &monitor.Health{Status: "ok"} }), "unknown unknown unhealthy nats-0"},
-		"no meta leader":                     {both(func(s *monitor.Snapshot) { s.Jsz.Meta.Leader = "" }), "failing unknown no-meta-leader nats-0"},
-		"no route":                           {noRoute, "failing none network route-down nats-0"},
-		"no route and jsz hangs":             {all(noRoute, jszHangs(0)), "unknown unknown endpoint-timeout nats-0"},
-		"no route to a peer whose jsz hangs": {all(noRoute, jszHangs(2)), "unknown unknown endpoint-timeout nats-2"},
-		"one slow ping":                      {func(s []Sample) { setRTT("250ms", routeTo(s, 0, "nats-1")) }, "clear none"},
-		"two slow pings":                     {func(s []Sample) { setRTT("250ms", routeTo(s, 0, "nats-1"), routeTo(s, 1, "nats-0")) }, "warning none network slow-route nats-0 nats-1"},
+		"high CPU":                            {highCPU, "warning none cpu cpu-saturated nats-0"},
+		"high CPU and unhealthy":              {all(highCPU, notCurrent), "failing unknown cpu cpu-saturated nats-0"},
+		"high memory":                         {highMemory, "warning none memory memory-limit nats-0"},
+		"high memory and catch-up":            {all(highMemory, catchup), "warning likely catchup-memory catchup-memory nats-0"},
+		"catch-up":                            {catchup, "unknown unknown replica-lag nats-0"},
+		"ingest backlog":                      {ingest, "unknown unknown backlog nats-0"},
+		"high CPU and backlog":                {all(highCPU, ingest), "failing unknown cpu cpu-saturated nats-0"},
+		"high CPU and jsz hangs":              {all(highCPU, jszHangs(0)), "failing unknown cpu cpu-saturated nats-0"},
+		"lasting health failure":              {notCurrent, "failing unknown unhealthy nats-0"},
+		"new health failure":                  {all(notCurrent, func(s []Sample) { s[0].Before.Health = &monitor.Health{Status: "ok"} }), "unknown unknown unhealthy nats-0"},
+		"healthz hangs":                       {healthzHangs, "failing likely slow slow-storage nats-0"},
+		"healthz hangs, and connz slows down": {all(healthzHangs, slowLockFree(379*time.Millisecond, 3777*time.Millisecond)), "unknown unknown endpoint-timeout nats-0"},
+		"healthz hangs, and connz recovers":   {all(healthzHangs, slowLockFree(3777*time.Millisecond, 379*time.Millisecond)), "unknown unknown endpoint-timeout nats-0"},
+		"all slow":                            {allSlow, "unknown unknown cpu slow-responses nats-0"},
+		"all slow and unhealthy":              {all(allSlow, notCurrent), "failing unknown cpu slow-responses nats-0"},
+		"all slow and no meta leader":         {all(allSlow, noLeader), "failing unknown cpu slow-responses nats-0"},
+		"no meta leader":                      {noLeader, "failing unknown no-meta-leader nats-0"},
+		"no route":                            {noRoute, "failing none network route-down nats-0"},
+		"no route and jsz hangs":              {all(noRoute, jszHangs(0)), "unknown unknown endpoint-timeout nats-0"},
+		"no route to a peer whose jsz hangs":  {all(noRoute, jszHangs(2)), "unknown unknown endpoint-timeout nats-2"},
+		"one slow ping":                       {func(s []Sample) { setRTT("250ms", routeTo(s, 0, "nats-1")) }, "clear none"},
+		"two slow pings":                      {func(s []Sample) { setRTT("250ms", routeTo(s, 0, "nats-1"), routeTo(s, 1, "nats-0")) }, "warning none network slow-route nats-0 nats-1"},
 		"slow pings and unhealthy": {all(notCurrent, func(s []Sample) {
 			setRTT("3s", routeTo(s, 0, "nats-1"), routeTo(s, 1, "nats-0"))
 		}), "failing unknown unhealthy nats-0"},

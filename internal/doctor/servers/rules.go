@@ -104,7 +104,7 @@ var rules = []rule{
 	},
 	{
 		id: "slow-responses", summary: "All requests are slow on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown, cause: diagnosis.CPU,
-		when: checks{slowResponses}, supporting: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
+		when: checks{slowResponses}, failingIf: checks{lastingHealthFailure, noMetaLeader}, supporting: checks{replicaLag}, steps: []diagnosis.Step{runLocally},
 	},
 	{
 		id: "unresponsive", summary: "Monitoring does not respond on {node}", severity: diagnosis.Inconclusive, storage: diagnosis.Unknown,

@@ -65,14 +65,16 @@ func (l latency) String() string {
 }
 
 // locksHeld detects that locking endpoints are slow while lock-free ones are fast. A single slow
-// response could be due to the network, so it takes two, or a timeout.
+// response could be due to the network, so it takes two, or a timeout. A CPU quota delays requests
+// at random, so the lock-free endpoints must be fast in both snapshots.
 func locksHeld(s *server) string {
 	slow := len(latencyOf(s.Before, lockingEndpoints).slow) + len(latencyOf(s.After, lockingEndpoints).slow)
+	lockFree := max(latencyOf(s.Before, lockFreeEndpoints).max, latencyOf(s.After, lockFreeEndpoints).max)
 	for _, snap := range []*monitor.Snapshot{s.After, s.Before} {
-		locking, free := latencyOf(snap, lockingEndpoints), latencyOf(snap, lockFreeEndpoints)
+		locking := latencyOf(snap, lockingEndpoints)
 		lockingSlow := locking.slow != nil && (locking.hung || slow > 1)
-		if lockingSlow && free.max > 0 && locking.max >= lockLatencyRatio*free.max {
-			return fmt.Sprintf("On %s, %s, waiting for locks that are held during disk writes; lock-free endpoints took %s.", s.label, locking, page.Duration(free.max))
+		if lockingSlow && lockFree > 0 && locking.max >= lockLatencyRatio*lockFree {
+			return fmt.Sprintf("On %s, %s, waiting for locks that are held during disk writes; lock-free endpoints took %s.", s.label, locking, page.Duration(lockFree))
 		}
 	}
 	return ""
