@@ -149,7 +149,11 @@ func fasterSync(run *results.Run, seconds float64) string {
 	if forSync <= max(required, measured) {
 		return fasterVolume(run)
 	}
-	return volumeWithMore("throughput for bursts of writes", forSync)
+	throughput := "throughput for bursts of writes"
+	if measured > 0 {
+		throughput += " than this one's " + formatValue(measured, units.BytesPerSecond)
+	}
+	return volumeWithMore(throughput, forSync)
 }
 
 // volumeWithMore returns the volume to use if a model requires a kind of throughput, in bytes per second.
