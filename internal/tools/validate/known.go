@@ -22,6 +22,9 @@ const (
 		"which a real run of 130 s rarely has."
 	waitReason    = "The model has the wait behind the worst burst of writeback. Real pauses took up to half of it."
 	controlReason = "With two CPUs, acks take over 1 s on unthrottled volumes too."
+
+	twoSnapshotsReason = "Without a slow operation in the logs, two snapshots decide. " +
+		"They can fall between a server's waits for its disk."
 )
 
 // knownMisses has the misses that published runs had. A reason says why the miss remains.
@@ -72,10 +75,10 @@ var knownMisses = []knownMiss{
 	{"random-reads", "edge 5: kv, 16 msg/s, 9 gets/s, 1538061 of 512B, R1, memory 512MiB, 125 MB/s", falseFail,
 		"The model reads a fifth more than this server, so the share is 86%. Other buckets read as much as it has."},
 
-	{"doctor", "slow-all", undecided,
-		"The logs have no slow operation, so a sample of 3 s decides. One of four runs named only two servers."},
+	{"doctor", "slow-one", undecided, twoSnapshotsReason},
+	{"doctor", "slow-all", undecided, twoSnapshotsReason},
 	{"doctor", "cpu-quota", undecided,
-		"The monitoring ports do not show a quota, so doctor needs slow answers. One of four runs named no cause."},
+		"The monitoring ports do not show a quota, so doctor needs slow responses. One of 23 samples gave no cause."},
 
 	{"startup", "fast disk, crash, a KV bucket of 1,500,000 keys", pessimistic,
 		"check times twice the bytes of the values, which an old bucket takes. The real bucket is new."},
