@@ -129,6 +129,10 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 		return observation{}, err
 	}
 	v, plan := capacity.OfPlan(run.Plan)
+	if plan.Contradiction != nil {
+		const format = "plan recommends no load, because %g msg/s did worse than %g msg/s."
+		return observation{fmt.Sprintf(format, plan.Contradiction[0].Rate, plan.Contradiction[1].Rate), undecided}, nil
+	}
 	if plan.Recommended == nil {
 		return observation{}, fmt.Errorf("plan recommends no load: %s", describeVerdict(v.Status, v.Findings))
 	}

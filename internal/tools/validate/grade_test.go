@@ -3,12 +3,14 @@
 package main
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/testutil/runtest"
 	"storebench/results"
 	"storebench/results/evaluate"
 )
@@ -98,6 +100,21 @@ func TestGradeRecommendation(t *testing.T) {
 		if got := gradeRecommendation(tt.runs); got != tt.want {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
+	}
+}
+
+func TestContradictingPlanIsUndecided(t *testing.T) {
+	file := runtest.ReadFile(t, "../../../docs/samples/capacity.json.zst")
+	for i := range file.Plan.Trials {
+		file.Plan.Trials[i].Factor = 50 - file.Plan.Trials[i].Factor // the trials that failed now have the lower loads
+	}
+	plans := t.TempDir()
+	if err := saveResult(file, filepath.Join(plans, "case.json.zst")); err != nil {
+		t.Fatal(err)
+	}
+	got, err := clusterCase{}.run(t.Context(), nil, trial{name: "case"}, clusterOptions{plans: plans})
+	if err != nil || got.grade != undecided {
+		t.Errorf("got %+v and the error %v, want %v", got, err, undecided)
 	}
 }
 
