@@ -73,7 +73,7 @@ var knownMisses = []knownMiss{
 		void, controlReason},
 
 	{"cluster", "2: bandwidth 38MB/s --kind stream --rate 162 --size 8KiB --streams 3 --consumers 3", undecided,
-		"The slowest block write is near its threshold of 1 s, so the check can warn while a shorter trial passes."},
+		"The slowest block write varies: 0.2 and 1.0 s in two checks. The check can thus warn while a higher load passes."},
 
 	{"random-reads", "edge 5: kv, 16 msg/s, 9 gets/s, 1538061 of 512B, R1, memory 512MiB, 125 MB/s", falseFail,
 		"The model reads a fifth more than this server, so the share is 86%. Other buckets read as much as it has."},
