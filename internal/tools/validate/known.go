@@ -75,8 +75,10 @@ var knownMisses = []knownMiss{
 	{"cluster", "2: bandwidth 38MB/s --kind stream --rate 162 --size 8KiB --streams 3 --consumers 3", undecided,
 		"The slowest block write varies: 0.2 and 1.0 s in two checks. The check can thus warn while a higher load passes."},
 
+	{"random-reads", "fixed: kv, 35 msg/s, 0 gets/s, 200000 of 8KiB, R1, memory 1GiB, 125 MB/s", falseFail,
+		"At a share of 89%, the server only just keeps up. Of three runs, one had acks within 2 s, and one had timeouts."},
 	{"random-reads", "edge 5: kv, 16 msg/s, 9 gets/s, 1538061 of 512B, R1, memory 512MiB, 125 MB/s", falseFail,
-		"The model reads a fifth more than this server, so the share is 86%. Other buckets read as much as it has."},
+		"The model reads a fifth more than this server, so the share is 85%. Other buckets read as much as it has."},
 
 	{"doctor", "slow-one", undecided, twoSnapshotsReason},
 	{"doctor", "slow-all", undecided, twoSnapshotsReason},
