@@ -53,7 +53,6 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 	p := &planner{
 		req:         req,
 		deadline:    began.Add(timeLimit),
-		plan:        results.Plan{Margin: capacity.SafetyMargin},
 		pendingTime: time.Duration(check.Run.Profile.Duration), // about four trials
 	}
 	check.Runner.Observe = p.observer("")

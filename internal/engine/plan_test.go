@@ -134,7 +134,7 @@ func TestPlanWithFixedCosts(t *testing.T) {
 		"state writes": {iops: 220, want: results.Fail, maxTrials: 6,
 			text: "recommended load is 80 msg/s"},
 		"elections fail": {iops: 3000, electionPerAsset: 0.1, want: results.Fail, maxTrials: 4,
-			text: "none passed, down to 1 msg/s"},
+			text: "none passed with a margin, down to 1 msg/s"},
 		"elections warn": {iops: 3000, electionPerAsset: 0.05, want: results.Warn, maxTrials: 6,
 			text: "No lower rate removes the warning about Raft election max"},
 		"the store does not fit": {iops: 3000, stored: 1 << 40, want: results.Fail, text: "No load is recommended"},

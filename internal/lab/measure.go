@@ -47,7 +47,17 @@ func readResult(path string) (results.File, error) {
 		return results.File{}, err
 	}
 	defer file.Close()
-	return results.Read(path, file)
+	result, err := results.Read(path, file)
+	if err != nil {
+		return results.File{}, err
+	}
+	// The lab writes the files of real servers back as a kernel with the defaults does, whatever this one's settings are.
+	for _, run := range result.Runs() {
+		for _, one := range run.EachVolume() {
+			clear(one.Host.Writeback)
+		}
+	}
+	return result, nil
 }
 
 // describeVerdict returns a verdict with the thresholds that led to it, such as "FAIL: fsync.p50 (device)".

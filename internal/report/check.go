@@ -138,6 +138,9 @@ func (r checkBuilder) caveats() (lines page.Lines) {
 	if run.Gate != nil && run.Gate.Status == results.Pass { // any other gate is a problem, and has a row
 		lines.Add("History", r.describeGate())
 	}
+	if recorded := run.VerdictBefore(r.Verdict.Status); recorded != nil {
+		lines.Add("Recorded", "This run was first saved with the verdict "+statusLabel(*recorded)+".")
+	}
 	var caveats []string
 	if qualifies && !run.ChecksCluster() && profiles.Screening(run.Profile.Duration) {
 		caveats = append(caveats, "this short run is only a screening test")

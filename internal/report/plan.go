@@ -167,7 +167,7 @@ func (r planBuilder) describeCapacity() string {
 	case c.Recommended == nil && r.plan.Unfinished:
 		return none + "the search ended early" + withPrefix(": ", strings.Join(r.plan.Notes, "; ")) + "."
 	case c.Recommended == nil:
-		return none + "none passed, down to " + formatRate(c.Trials[0].Rate) + "."
+		return none + "none passed with a margin, down to " + formatRate(c.Trials[0].Rate) + "."
 	case c.RecommendedAtLeast && r.plan.Unfinished:
 		return "The search ended early. So far, it has shown that this volume can sustain " + formatRate(c.Recommended.Rate) + "."
 	case c.RecommendedAtLeast:

@@ -9,7 +9,6 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
-	"storebench/internal/results/capacity"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 	"storebench/internal/testutil/runtest"
@@ -95,15 +94,14 @@ func TestPlanAnswers(t *testing.T) {
 	add("the workload fails", func(p *results.Plan) {
 		passed := p.Check
 		p.Check = p.Trials[0].Run
-		p.Trials = []results.Trial{{Factor: 0.8, Run: passed}}
+		p.Trials = []results.Trial{{Factor: 0.63, Run: passed}}
 	})
 	add("only a trial ran the recommended load", func(p *results.Plan) {
 		lower := p.Trials[1].Run
-		p.Trials = []results.Trial{{Factor: 1.25, Run: p.Check}}
+		p.Trials = []results.Trial{{Factor: 1.25, Run: p.Check}, {Factor: 2, Run: p.Trials[0].Run}}
 		p.Check = lower
 	})
 	add("a safety margin", func(p *results.Plan) {
-		p.Margin = capacity.SafetyMargin
 		passed := p.Check
 		p.Check = p.Trials[1].Run
 		p.Trials = []results.Trial{{Factor: 1.25, Run: passed}, {Factor: 1.6, Run: p.Trials[0].Run}}

@@ -46,6 +46,7 @@ func TestJSON(t *testing.T) {
 		want.Tool = want.Recording().Tool
 		if want.Bench == nil {
 			want.Verdict = &fixture.want
+			want.Recording().RecordedVerdict = &fixture.want
 		}
 		want.Rules = evaluate.Rules
 		if diff := cmp.Diff(want, got); diff != "" {

@@ -19,6 +19,8 @@ import (
 // seconds, and a value that is not known is null.
 type summaryJSON struct {
 	Verdict results.Status `json:"verdict"`
+	// Recorded is the verdict with which a saved run was first saved, if that differs from Verdict.
+	Recorded *results.Status `json:"recorded_verdict,omitempty"`
 	problem
 	ID       string            `json:"id"`
 	Started  time.Time         `json:"started"`
@@ -90,6 +92,7 @@ func (r checkBuilder) summary() summaryJSON {
 	v := r.Verdict
 	s := summaryJSON{
 		Verdict:      v.Status,
+		Recorded:     run.VerdictBefore(v.Status),
 		problem:      r.worstProblem(),
 		ID:           run.ID,
 		Started:      run.Started,

@@ -26,9 +26,12 @@ type File struct {
 	Schema int  `json:"schema"`
 	Tool   Tool `json:"tool"`
 	// Verdict is the verdict of a check or a plan at the time of writing. It is for scripts: storebench evaluates the
-	// run again. Rules is the version of the evaluation rules with which the run was first saved.
+	// run again.
 	Verdict *Status `json:"verdict,omitempty"`
-	Rules   int     `json:"rules_version,omitempty"`
+	// RecordedVerdict is the verdict with which the run was first saved, if that differs from Verdict.
+	RecordedVerdict *Status `json:"recorded_verdict,omitempty"`
+	// Rules is the version of the evaluation rules with which the run was first saved.
+	Rules int `json:"rules_version,omitempty"`
 
 	Check *Run   `json:"check,omitempty"`
 	Plan  *Plan  `json:"plan,omitempty"`
@@ -129,6 +132,7 @@ func read(in io.Reader) (File, error) {
 		return File{}, ErrNoRun
 	}
 	f.Recording().Saved = data
+	f.Recording().RecordedVerdict = cmp.Or(f.RecordedVerdict, f.Verdict)
 	return f, f.migrate()
 }
 

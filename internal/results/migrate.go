@@ -1,6 +1,6 @@
 package results
 
-// This file completes the result files of earlier versions, so that each keeps its verdict. No other code knows the age
+// This file fills in the facts that earlier versions did not record, or recorded elsewhere. No other code knows the age
 // of a file. A file keeps its Rules when it is written again, so it is completed in the same way whenever it is read.
 
 import (
@@ -10,17 +10,11 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
-	"storebench/internal/results/system"
 	"storebench/internal/text/units"
 )
 
-// The first File.Rules with each change.
-const (
-	firstReleaseRules = 35
-	volumeTypeRules   = 37 // a cloud volume is judged without its burst credits
-	planMarginRules   = 38 // a plan recommends less than the highest load that passed
-	boundsRules       = 39 // cloud volume types are ruled out by the disks below a volume, and by bounds on their rates
-)
+// firstReleaseRules is the File.Rules of the first release.
+const firstReleaseRules = 35
 
 // firstReleaseThresholds are the IDs of the built-in failure thresholds of the first release.
 var firstReleaseThresholds = []string{
@@ -34,13 +28,8 @@ func (f File) migrate() error {
 	if f.Bench != nil && f.Rules == 0 {
 		migrateBench(f.Bench)
 	}
-	if f.Plan != nil && f.Rules < planMarginRules {
-		f.Plan.IgnoresHeadroom = true
-		f.Plan.NeedsWholeLoad = true
-	}
-	for _, run := range f.Runs() {
-		run.Recognition = f.recognitionOf(run)
-		if f.mayOmitThresholds() {
+	if f.mayOmitThresholds() {
+		for _, run := range f.Runs() {
 			run.Omitted = slices.DeleteFunc(profiles.Omitted(run.Thresholds, run.BuiltInThresholds()), isAddedLater)
 		}
 	}
@@ -60,25 +49,15 @@ func migrateBench(b *Bench) {
 	b.CachedBlockWrites = slices.ContainsFunc(b.Cases, func(c BenchCase) bool { return c.Metric == metrics.BlockWrite })
 }
 
-// recognitionOf returns how the version that wrote f recognized the type of a run's volume.
-func (f File) recognitionOf(run *Run) Recognition {
-	if f.Rules >= boundsRules {
-		return Recognition{}
-	}
-	fileSystem := system.Disks{Vendor: run.Disks().Vendor, Sizes: []int64{run.Volume.SizeBytes}, Stripes: 1}
-	// A run from before volume types has one only if the user gave it for a report, and saved the run again.
-	off := f.Rules < volumeTypeRules && run.VolumeType == nil
-	return Recognition{Off: off, Disks: &fileSystem, PeakTolerance: 1.5}
-}
-
 // mayOmitThresholds reports whether a file without Run.Omitted may lack a threshold that was required at its time. Its
 // verdict would then be Incomplete or worse. Builds before the first release required other thresholds, so only
 // Incomplete shows that one of theirs was missing.
 func (f File) mayOmitThresholds() bool {
-	if f.Rules > firstReleaseRules || f.Verdict == nil {
+	verdict := f.Recording().RecordedVerdict
+	if f.Rules > firstReleaseRules || verdict == nil {
 		return false
 	}
-	return *f.Verdict == Incomplete || *f.Verdict > Incomplete && f.Rules == firstReleaseRules
+	return *verdict == Incomplete || *verdict > Incomplete && f.Rules == firstReleaseRules
 }
 
 func isAddedLater(t profiles.Threshold) bool { return !slices.Contains(firstReleaseThresholds, t.ID()) }

@@ -34,16 +34,3 @@ func TestVersionDecidesHowBenchIsCompleted(t *testing.T) {
 		}
 	}
 }
-
-// Neither file has a margin or a volume type.
-func TestVersionDecidesHowPlanIsCompleted(t *testing.T) {
-	for rules, wantCompleted := range map[int]bool{35: true, evaluate.Rules: false} {
-		got := savedTwice(t, results.File{Plan: planRun(t), Rules: rules}).Plan
-		if got.IgnoresHeadroom != wantCompleted || got.NeedsWholeLoad != wantCompleted {
-			t.Errorf("rules %d: ignores the headroom %v, needs the whole load %v", rules, got.IgnoresHeadroom, got.NeedsWholeLoad)
-		}
-		if off := got.Trials[0].Run.Recognition.Off; off != wantCompleted {
-			t.Errorf("rules %d: recognition of the volume type is off: %v", rules, off)
-		}
-	}
-}

@@ -18,13 +18,6 @@ type Plan struct {
 	Notes     []string   `json:"notes,omitempty"`
 	Ended     time.Time  `json:"ended"`
 	Hostname  string     `json:"hostname,omitempty"`
-	// Margin is the least ratio of the first load that did not pass to the recommended load. It is saved so that the
-	// plan keeps its recommendation.
-	Margin float64 `json:"margin,omitempty"`
-	// IgnoresHeadroom lets the trials alone decide the recommended load, even if the headroom of the check is lower.
-	IgnoresHeadroom bool `json:"-"`
-	// NeedsWholeLoad makes the check inconclusive as a trial if it ran only a part of the workload.
-	NeedsWholeLoad bool `json:"-"`
 	// Growth is what the user expects of the workload. It affects only the report.
 	Growth Growth `json:"growth,omitzero"`
 	// Unfinished reports that the search ended while there were loads left to try.

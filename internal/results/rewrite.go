@@ -17,6 +17,9 @@ func (f File) rewrite() ([]byte, error) {
 		return nil, fmt.Errorf("rewrite result file: %w", err)
 	}
 	f.Rules = original.Rules
+	if f.Verdict != nil {
+		f.RecordedVerdict = f.Recording().VerdictBefore(*f.Verdict)
+	}
 
 	// A file that this release encodes to the same JSON has no unknown field, and needs none of the slow trees.
 	reencoded, err := encode(original)

@@ -49,6 +49,8 @@ type Recording struct {
 	// Saved is the JSON of the result file from which the recording was read, if any. File.Encode takes the fields
 	// that this release does not know from it.
 	Saved []byte `json:"-"`
+	// RecordedVerdict is the verdict with which that file was first saved, if it has one.
+	RecordedVerdict *Status `json:"-"`
 }
 
 // Run is a check of one workload, with everything that evaluate.Run needs for its verdict.
@@ -65,8 +67,7 @@ type Run struct {
 	// lacked. A threshold that a later release adds is thus never required of a saved run.
 	Omitted []profiles.Threshold `json:"omitted_thresholds,omitempty"`
 	// VolumeType is nil until SetVolumeType is called, and so for a running cluster.
-	VolumeType  *VolumeType `json:"volume_type,omitempty"`
-	Recognition Recognition `json:"-"`
+	VolumeType *VolumeType `json:"volume_type,omitempty"`
 	// GivenVolumeSize is the user's size of the volume in bytes, or 0; see VolumeSize.
 	GivenVolumeSize int64 `json:"given_volume_size_bytes,omitempty"`
 	// StoppedEarly reports that rounds were left out, because a failure was already certain.
@@ -217,6 +218,14 @@ func (r *Recording) SkippedSteps() (names []string) {
 		}
 	}
 	return names
+}
+
+// VerdictBefore returns the RecordedVerdict if that differs from today's verdict, and otherwise nil.
+func (r *Recording) VerdictBefore(today Status) *Status {
+	if r.RecordedVerdict == nil || *r.RecordedVerdict == today {
+		return nil
+	}
+	return r.RecordedVerdict
 }
 
 // Since returns the seconds from the start of the recording until t.

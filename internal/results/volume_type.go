@@ -35,17 +35,6 @@ type InstanceBaseline struct {
 	Assumed bool `json:"assumed,omitempty"`
 }
 
-// Recognition says how to find the cloud volume types that a volume may have. The zero value goes by the disks below the
-// volume, and by all that the measurements show about them.
-type Recognition struct {
-	// Off reports that the run is judged by its measurements alone, whatever type its volume may have.
-	Off bool
-	// Disks, if set, take the place of the disks below the volume.
-	Disks *system.Disks
-	// PeakTolerance, if set, is the only test of a type: a rate of over this many times the type's peak rules it out.
-	PeakTolerance float64
-}
-
 // KnownType returns what is known about the type of the run's volume, which may be nothing.
 func (run *Run) KnownType() VolumeType { return *cmp.Or(run.VolumeType, &VolumeType{}) }
 
@@ -53,7 +42,6 @@ func (run *Run) KnownType() VolumeType { return *cmp.Or(run.VolumeType, &VolumeT
 // run has.
 func (run *Run) SetVolumeType(name string, size int64) {
 	name = cmp.Or(name, run.KnownType().Name, run.typeOfDefaultClass())
-	run.Recognition.Off = false
 	run.GivenVolumeSize = cmp.Or(size, run.GivenVolumeSize)
 	run.VolumeType = &VolumeType{Name: name, Instance: run.instanceBaseline()}
 	if t, err := volumetype.Find(run.VolumeType.Name); err == nil {
@@ -91,17 +79,12 @@ func (run *Run) instanceBaseline() *InstanceBaseline {
 	if !instance.Bursts {
 		return nil
 	}
-	volumes := float64(run.Colocation.OnMachine())
+	volumes := float64(run.Colocation.OnKernel())
 	return &InstanceBaseline{IOPS: instance.IOPS / volumes, Throughput: instance.Throughput / volumes, Assumed: !listed}
 }
 
 // Disks returns the disks of the tested volume.
-func (run *Run) Disks() system.Disks {
-	if run.Recognition.Disks != nil {
-		return *run.Recognition.Disks
-	}
-	return run.Volume.Disks(run.Host.Platform)
-}
+func (run *Run) Disks() system.Disks { return run.Volume.Disks(run.Host.Platform) }
 
 // VolumeSize returns the bytes of the volume that the run is judged for: the user's, or else those of the file system.
 func (run *Run) VolumeSize() int64 { return cmp.Or(run.GivenVolumeSize, run.Volume.SizeBytes) }

@@ -14,7 +14,8 @@ type ServerVolume struct {
 
 // Colocation counts the other volumes of a run that compete with one for the resources of a machine.
 type Colocation struct {
-	SameMachine    int `json:"same_machine,omitempty"`     // for CPUs and memory
+	SameMachine    int `json:"same_machine,omitempty"`     // for CPUs and memory, of which a container has its own
+	SameKernel     int `json:"same_kernel,omitempty"`      // for the disk limits of a virtual machine
 	SameFileSystem int `json:"same_file_system,omitempty"` // for free space
 	// Queue is the same positive number for the volumes that are on one file system of one kernel, and so have one queue
 	// of requests. It is 0 if there is no other such volume.
@@ -23,6 +24,9 @@ type Colocation struct {
 
 // OnMachine returns the number of the run's volumes on the machine, including this one.
 func (c Colocation) OnMachine() int { return 1 + max(0, c.SameMachine) }
+
+// OnKernel returns the number of the run's volumes in all containers of the machine, including this one.
+func (c Colocation) OnKernel() int { return max(c.OnMachine(), 1+c.SameKernel) }
 
 // OnFileSystem returns the number of the run's volumes on the file system, including this one.
 func (c Colocation) OnFileSystem() int { return 1 + max(0, c.SameFileSystem) }
@@ -73,6 +77,7 @@ func (run *Run) onVolume(v ServerVolume) *Run {
 	one.Volumes = nil
 	one.VolumeType = v.VolumeType
 	one.ID = run.ID
+	one.RecordedVerdict = run.RecordedVerdict
 	one.Labels = run.Labels
 	one.Assumptions = run.Assumptions
 	one.Notes = slices.Concat(run.Notes, v.Notes)

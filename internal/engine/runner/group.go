@@ -306,6 +306,9 @@ func (g *group) colocationOf(m *member) (c results.Colocation, _ error) {
 		if other.place.Directory == m.place.Directory {
 			return c, cmderr.Usagef("%s and %s are the same directory: give each server its own", m.name(), other.name())
 		}
+		if other.place.Kernel == m.place.Kernel {
+			c.SameKernel++
+		}
 		if other.place.Machine == m.place.Machine {
 			c.SameMachine++
 		}

@@ -76,13 +76,14 @@ type memberUpdate struct {
 }
 
 // place has values that are equal for two volumes if they have that part in common.
-type place struct{ Machine, Queue, FileSystem, Directory string }
+type place struct{ Kernel, Machine, Queue, FileSystem, Directory string }
 
 // placeOf returns the place of an inspected target.
 func placeOf(t *target) *place {
 	kernel := volume.BootID()
 	fileSystem := fmt.Sprint(kernel, " ", cmp.Or(t.Facts.Device.Number, fmt.Sprint(t.ID.Device)))
 	p := &place{
+		Kernel:     kernel,
 		Machine:    kernel + volume.PIDNamespace(), // a container has its own CPUs, memory and /dev/shm
 		Queue:      fileSystem,
 		FileSystem: fileSystem,

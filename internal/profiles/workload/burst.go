@@ -36,12 +36,20 @@ type WritebackBurst struct {
 	Unlimited float64
 }
 
-// WritebackBurst returns the largest burst of w.
-func (w Workload) WritebackBurst() WritebackBurst {
+// LongQueueBurst returns WritebackBurst.Unlimited on a kernel that lets dirty pages reach an age before it writes them
+// back (vm.dirty_expire_centisecs). An age below the default does not count, because the model was not tested with one.
+func (w Workload) LongQueueBurst(age time.Duration) float64 {
+	return w.writebackBurst(max(age, WritebackAge)).Unlimited
+}
+
+// WritebackBurst returns the largest burst of w on a kernel with the default settings.
+func (w Workload) WritebackBurst() WritebackBurst { return w.writebackBurst(WritebackAge) }
+
+func (w Workload) writebackBurst(age time.Duration) WritebackBurst {
 	block := float64(typicalBlock)
 	var writeback WritebackBurst
 	for _, g := range w.Streams {
-		stream := w.Server.streamWriteback(g)
+		stream := w.Server.streamWriteback(g, age)
 		writeback.Limited += float64(g.Count) * stream.Limited
 		writeback.Unlimited += float64(g.Count) * stream.Unlimited
 		if g.readsColdBlocks() {
@@ -72,9 +80,9 @@ func (s Server) withinMemory(bytes float64) float64 {
 // streamWriteback returns what one stream of g adds to a burst: its dirty blocks and its Raft log. If the device
 // limits the writeback, only the blocks of one pass count. The kernel writes whole files, so those are one block and
 // the blocks that were filled since the last pass.
-func (s Server) streamWriteback(g StreamGroup) WritebackBurst {
+func (s Server) streamWriteback(g StreamGroup, age time.Duration) WritebackBurst {
 	streams := float64(g.Count)
-	dirtySeconds := s.DirtyAge(g).Seconds()
+	dirtySeconds := s.dirtyAgeWith(g, age).Seconds()
 	throughput := s.dirtyThroughput(g) / streams
 	dirtyBlocks := throughput * dirtySeconds
 	onePass := float64(s.BlockSize(g)) + throughput*writebackInterval.Seconds()

@@ -339,11 +339,14 @@ func (readers coldReaders) placeCursors(firstSeq, retained int64) {
 }
 
 // DirtyAge returns the age by which an fsync or the kernel's writeback has put a message of g on the disk.
-func (s Server) DirtyAge(g StreamGroup) time.Duration {
+func (s Server) DirtyAge(g StreamGroup) time.Duration { return s.dirtyAgeWith(g, WritebackAge) }
+
+// dirtyAgeWith is DirtyAge on a kernel that writes pages back at another age.
+func (s Server) dirtyAgeWith(g StreamGroup, writebackAge time.Duration) time.Duration {
 	if s.WaitsForFsync(g) {
 		return 0
 	}
-	return min(WritebackAge, s.SyncInterval.Period())
+	return min(writebackAge, s.SyncInterval.Period())
 }
 
 // LogReachesDisk reports whether the Raft log of a stream of g is written back before a snapshot deletes it.

@@ -56,7 +56,7 @@ func Assess(load workload.Workload, thresholds []profiles.Threshold, volume Supp
 func sizingOn(volume Supply, load workload.Workload, thresholds []profiles.Threshold) sizing {
 	s := newSizing(load, thresholds)
 	if volume.longQueue {
-		s.burst = load.WritebackBurst().Unlimited
+		s.burst = load.LongQueueBurst(volume.writebackAge)
 	}
 	return s
 }

@@ -8,13 +8,13 @@ import (
 	"storebench/internal/results/evaluate"
 )
 
-// SafetyMargin is the results.Plan.Margin of a new plan, which amounts to two steps of its search. The highest load that
-// passes a trial is within one step of a threshold, and a max latency varies by more than that between runs.
+// SafetyMargin is the Caution.Margin of a plan, which amounts to two steps of its search. The highest load that passes a
+// trial is within one step of a threshold, and a max latency varies by more than that between runs.
 const SafetyMargin = 1.5
 
 // Caution is how far a recommended load stays below the highest short trial that passed. The zero value is none.
 type Caution struct {
-	// Margin is the results.Plan.Margin.
+	// Margin is the least ratio of the first load that did not pass to the recommended load.
 	Margin float64
 	// MaxFactor is the headroom if the throughput limits that, and otherwise 0. The sizing model covers bursts that a
 	// short trial may not see, such as streams that load their blocks during a writeback. IOPS have no such bursts.
@@ -23,10 +23,7 @@ type Caution struct {
 
 // CautionOf returns the caution of a plan.
 func CautionOf(plan *results.Plan) Caution {
-	caution := Caution{Margin: plan.Margin}
-	if plan.IgnoresHeadroom {
-		return caution
-	}
+	caution := Caution{Margin: SafetyMargin}
 	if h := EstimateHeadroom(&plan.Check); h != nil && h.Resource == Throughput && !h.AtLeast {
 		caution.MaxFactor = max(h.Ratio, minGrowth)
 	}

@@ -27,7 +27,7 @@ func rateOf(l *capacity.TrialLoad) float64 {
 func TestRecordedPlan(t *testing.T) {
 	v, c := capacity.OfPlan(runtest.ReadFile(t, "testdata/plan-with-failures.json.zst").Plan)
 	got := []float64{rateOf(c.Recommended), rateOf(c.Limit)}
-	if v.Status != results.Pass || !slices.Equal(got, []float64{16000, 25000}) || c.LimitAtLeast {
+	if v.Status != results.Pass || !slices.Equal(got, []float64{12500, 25000}) || c.LimitAtLeast {
 		t.Errorf("%v with the loads %v", v.Status, got)
 	}
 }
@@ -66,11 +66,11 @@ func TestOfPlan(t *testing.T) {
 	}{
 		{"bracketed", func(*results.Plan) {}, results.Pass, []float64{2000, 2000}, ""},
 		{"the machine runs no more", func(p *results.Plan) { p.Trials = p.Trials[1:] }, results.Pass,
-			[]float64{2000, 2000}, ""},
+			[]float64{1600, 2000}, ""},
 		{"a slow election on a busy device", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.95) },
-			results.Pass, []float64{1600, 2000}, ""},
+			results.Pass, []float64{1000, 2000}, ""},
 		{"a slow election on busy CPUs", func(p *results.Plan) { addElection(t, &p.Trials[1].Run, 0.8, 0.5) },
-			results.Pass, []float64{1600, 1600}, ""},
+			results.Pass, []float64{1000, 1600}, ""},
 		{"a miss next to a pass", func(p *results.Plan) { addElection(t, &p.Trials[2].Run, 0.1, 0.9) },
 			results.Pass, []float64{1000, 2000}, ""},
 		{"a miss far below a pass", func(p *results.Plan) { addElection(t, &p.Check, 0.1, 0.9) },
@@ -78,11 +78,11 @@ func TestOfPlan(t *testing.T) {
 		{"a range was not tried", func(p *results.Plan) { p.Trials, p.Unfinished = p.Trials[:1], true },
 			results.Inconclusive, []float64{1000, 1000}, ""},
 		{"a trial without data", func(p *results.Plan) { p.Trials[1].Run.Rounds = nil },
-			results.Pass, []float64{1600, 1600}, ""},
+			results.Pass, []float64{1000, 1600}, ""},
 		{"a trial that ran in part", func(p *results.Plan) {
 			step := &p.Trials[1].Run.Steps[0]
 			step.Fraction, step.LimitedBy = .5, measure.ResourceMemory
-		}, results.Pass, []float64{1600, 1600}, ""},
+		}, results.Pass, []float64{1000, 1600}, ""},
 		{"a hang during the trials", func(p *results.Plan) { p.Incidents = []results.Incident{{Kind: results.Stalled}} },
 			results.Fail, []float64{0, 0}, evaluate.RuleIncident},
 		{"not durable", func(p *results.Plan) { p.Check.Volume.Durability.State = system.NotDurable },

@@ -1,6 +1,8 @@
 package capacity
 
 import (
+	"time"
+
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -18,6 +20,8 @@ type Supply struct {
 	minFsyncLatency float64
 	// longQueue reports that the device does not limit its queue of writeback; see workload.WritebackBurst.
 	longQueue bool
+	// writebackAge is that of the machine on which the volume was measured, or 0.
+	writebackAge time.Duration
 	// proven is the load that the trials of a plan recommend, or nil.
 	proven *provenLoad
 }
@@ -112,6 +116,7 @@ func measuredVolumeOf(run *results.Run) (_ measuredVolume, ok bool) {
 func (v measuredVolume) supplyFor(run *results.Run) Supply {
 	supply := SupplyOf(Amounts{IOPS: v.iops.Value, Throughput: v.throughput.Value, FsyncLatency: v.fsyncSeconds})
 	supply.longQueue = !run.Volume.LimitsWriteback()
+	supply.writebackAge = run.Host.WritebackAge()
 	if run.VolumeSize() != 0 {
 		_, available := evaluate.Space(run)
 		supply.Size = volumeOffering(available)

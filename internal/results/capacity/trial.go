@@ -64,7 +64,7 @@ func ofCheck(plan *results.Plan, v evaluate.Verdict) Trial {
 	t := summarize(&plan.Check, unscaled, v)
 	t.FullCheck = true
 	// Unlike a trial, a check can decide from a part of the workload. RuleFullLoad says when it cannot.
-	t.needsWholeLoad = v.Has(evaluate.RuleFullLoad) || plan.NeedsWholeLoad
+	t.needsWholeLoad = v.Has(evaluate.RuleFullLoad)
 	return t.judged(nil)
 }
 

@@ -173,11 +173,10 @@ func ifMeasured(uses []Use) []Use {
 
 // WritebackBurst returns the bytes of I/O for which a stream can wait on the volume of a run.
 func WritebackBurst(run *results.Run) float64 {
-	burst := run.Workload.WritebackBurst().PartOfEach(len(run.InSameQueue()))
 	if run.Volume.LimitsWriteback() {
-		return burst.Limited
+		return run.Workload.WritebackBurst().PartOfEach(len(run.InSameQueue())).Limited
 	}
-	return burst.Unlimited
+	return run.Workload.LongQueueBurst(run.Host.WritebackAge())
 }
 
 // IOPSLimitThroughput reports whether the volume's IOPS explain its write throughput: while that was measured, it

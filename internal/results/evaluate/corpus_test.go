@@ -152,6 +152,7 @@ func TestRecordedSetups(t *testing.T) {
 			run.Thresholds = slices.DeleteFunc(profiles.ForVolume(run.Workload), func(threshold profiles.Threshold) bool {
 				return threshold.Metric == metrics.FsyncSlowdown // the recordings have no fsyncs under load
 			})
+			run.Host.Writeback = nil // the lab wrote the real servers' files back as a kernel with the defaults does
 			got := Run(run)
 			if got.Status != status {
 				t.Errorf("%v with the problems %v, want %v", got.Status, got.Problems(), status)

@@ -40,9 +40,6 @@ func possibleTypes(run *results.Run) (possible []volumetype.Type) {
 func boundsOf(run *results.Run, disks system.Disks) (b volumetype.Bounds) {
 	iops := CapacityOf(&run.Recording, metrics.WriteIOPS)
 	throughput := CapacityOf(&run.Recording, metrics.WriteThroughput)
-	if tolerance := run.Recognition.PeakTolerance; tolerance > 0 {
-		return volumetype.Bounds{MinIOPS: iops.Value / tolerance, MinThroughput: throughput.Value / tolerance}
-	}
 	mayCacheWrites := disks.Vendor == system.Azure // its host then explains any rate
 	if !mayCacheWrites {
 		count := float64(len(disks.Sizes))

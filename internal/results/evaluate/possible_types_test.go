@@ -1,7 +1,6 @@
 package evaluate
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -22,7 +21,6 @@ func editedCheck(t *testing.T, volumeType string, edits ...edit) *results.Run {
 	t.Helper()
 	run := runtest.Read(t, "../testdata/released/check.json.zst")
 	run.Saved = nil
-	run.Recognition = results.Recognition{} // as for a new run
 	run.Volume.Durability = system.Durability{State: system.DurabilityAssumed}
 	run.Volume.Below = nil
 	for _, e := range edits {
@@ -205,46 +203,6 @@ func TestBackendOnEC2(t *testing.T) {
 	} {
 		if got, _ := BackendOf(editedCheck(t, "", tt.edits...)); got != tt.want {
 			t.Errorf("%s: backend %v, want %v", name, got, tt.want)
-		}
-	}
-}
-
-func TestSavedRunKeepsRulesOfRecognition(t *testing.T) {
-	const firstRelease, before, byBounds = 35, 38, 39
-	for name, tt := range map[string]struct {
-		edits []edit
-		want  map[int]results.Status
-	}{
-		"fast": {
-			[]edit{onDisk(ebsModel, 10), withIOPS(7001)},
-			map[int]results.Status{before: results.Pass, byBounds: results.Inconclusive},
-		},
-		"slow": {
-			[]edit{onDisk(azureModel, 10), withIOPS(600)},
-			map[int]results.Status{before: results.Inconclusive, byBounds: results.Pass},
-		},
-		"RAID 0": {
-			[]edit{onArray("software RAID (raid0)", 40, disk("a", ebsModel, 0), disk("b", ebsModel, 0)), withIOPS(6000)},
-			map[int]results.Status{before: results.Pass, byBounds: results.Inconclusive},
-		},
-	} {
-		tt.want[firstRelease] = tt.want[before] // report --volume-size gave such a run its type
-		for rules, want := range tt.want {
-			file := results.File{Check: editedCheck(t, "", tt.edits...), Rules: rules}
-			for range 2 { // a report can save the run again
-				data, err := file.Encode()
-				if err != nil {
-					t.Fatal(err)
-				}
-				file, err = results.Read(name, bytes.NewReader(data))
-				if err != nil {
-					t.Fatal(err)
-				}
-				file.Rules = Rules
-			}
-			if got := Run(file.Check).Status; got != want {
-				t.Errorf("%s, saved with rules %d: %v, want %v", name, rules, got, want)
-			}
 		}
 	}
 }

@@ -70,7 +70,7 @@ type TypeVerdict struct {
 // because it does not apply to a run that has failed.
 func burstCredits(run *results.Run, findings []Finding) []Finding {
 	hasFailed := Verdict{Findings: findings}.MeasuredStatus() == results.Fail
-	if hasFailed || run.Recognition.Off {
+	if hasFailed {
 		return nil
 	}
 	f := unknownVolumeType(run)

@@ -112,16 +112,3 @@ func TestVolumeSizeSetsFreeSpace(t *testing.T) {
 		}
 	}
 }
-
-func TestRunWithoutRecognitionIsJudgedByMeasurements(t *testing.T) {
-	run := burstingRun(t, ebsModel, 10*gib, 3000)
-	run.VolumeType = nil
-	run.Recognition.Off = true
-	if got := Run(run).Status; got != results.Pass {
-		t.Errorf("got %v, want %v", got, results.Pass)
-	}
-	run.SetVolumeType("", 10*gib)
-	if got := Run(run).Status; got != results.Inconclusive {
-		t.Errorf("with the user's size: got %v, want %v", got, results.Inconclusive)
-	}
-}
