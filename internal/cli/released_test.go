@@ -27,6 +27,8 @@ var releasedExitCodes = map[string]int{
 	"check": exitPass, "failed": exitFail, "gated": exitFail, "incomplete": exitInconclusive, "cluster": exitPass,
 	"plan": exitPass, "bench": exitPass,
 	"earlier/run05": exitPass, "earlier/deg-bw50": exitFail, "earlier/deg-fio-burst": exitPass,
+	"second/own-stalls": exitFail, "second/pool-fail": exitFail, "second/sync-always-238": exitPass, "second/plan": exitPass,
+	"second/bench": exitPass,
 }
 
 // jsonObject is a decoded JSON object.
@@ -159,6 +161,32 @@ func TestNewThresholdLeavesSavedRunComplete(t *testing.T) {
 		if out, err := executeRoot(t, "compare", path, released("check.json.zst")); err != nil {
 			t.Errorf("as a baseline without threshold %d: %v\n%s", i, err, out)
 		}
+	}
+}
+
+// One of these volumes was too slow, which the mean of all three hid.
+func TestChangedVerdictIsShownAndKept(t *testing.T) {
+	t.Parallel()
+	path := released("second/throttled-member.json.zst")
+	rewritten, _ := executeRoot(t, "report", path, "-o", "json") // it exits 3
+	want := savedObject(t, path)
+	want["recorded_verdict"] = want["verdict"]
+	want["verdict"] = "fail"
+	canonicalThresholds(want)
+	if lost := lostValues("", want, parseObject(t, rewritten)); lost != nil {
+		t.Errorf("%d values are lost, such as %s", len(lost), lost[0])
+	}
+	for _, file := range []string{path, tempFile(t, "rewritten.json", rewritten)} {
+		summary, err := executeRoot(t, "report", file, "--json")
+		if got := parseObject(t, summary); exitCode(err) != exitFail || got["verdict"] != "fail" || got["recorded_verdict"] != "warn" {
+			t.Errorf("%v, with the verdict %v and the recorded verdict %v", err, got["verdict"], got["recorded_verdict"])
+		}
+	}
+	if text, _ := executeRoot(t, "report", path); !strings.Contains(text, "first saved with the verdict WARN") {
+		t.Errorf("the report lacks the recorded verdict:\n%s", text)
+	}
+	if summary, _ := executeRoot(t, "report", released("check.json.zst"), "--json"); strings.Contains(summary, "recorded_verdict") {
+		t.Error("a verdict that has not changed is given twice")
 	}
 }
 

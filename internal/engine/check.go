@@ -133,7 +133,7 @@ func (c *Prepared) addSteps(req Request) error {
 		return err
 	}
 	scale := scaleFor(req, stepsWithinDuration(req, steps))
-	for _, s := range steps {
+	for _, s := range inRunningOrder(steps) {
 		step := scale.apply(s.ProbeStep)
 		described := step.Describe()
 		described.Skipped = !s.selected
@@ -183,6 +183,24 @@ func profileSteps(req Request) ([]profileStep, error) {
 	return steps, nil
 }
 
+// inRunningOrder moves the saturations directly behind the workload, wherever the profile lists them. They then measure
+// the volume on the credit that the workload has left.
+func inRunningOrder(steps []profileStep) []profileStep {
+	var saturations, others []profileStep
+	for _, s := range steps {
+		if s.Saturates {
+			saturations = append(saturations, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	workload := slices.IndexFunc(others, func(s profileStep) bool { return s.Probe.Info().MeasuresDemand })
+	if workload < 0 {
+		return steps
+	}
+	return slices.Insert(others, workload+1, saturations...)
+}
+
 // stepsWithinDuration returns the steps that together should take the duration of the run. A duration
 // that the user gave covers the selected steps. The profile's duration covers all steps that are not extra,
 // whether selected or not, so that skipping a step saves time.
@@ -212,9 +230,9 @@ func findSteps(flag string, names []string, p *profiles.Profile) (positions []in
 
 // roundScale has the factors by which the rounds of every step are scaled.
 type roundScale struct {
-	length float64 // for the duration of a round
-	count  float64 // for the number of rounds
-	settle float64 // for runner.ProbeStep.Settle
+	length     float64 // for the duration of a round
+	count      float64 // for the number of rounds
+	saturation float64 // replaces length in a step that saturates the volume
 }
 
 // The rounds of a soak are defined for one hour. Their number grows with the hours within these factors, and
@@ -248,10 +266,10 @@ func scaleFor(req Request, steps []runner.ProbeStep) roundScale {
 	if math.Abs(scale.length-1) < lengthTolerance {
 		scale.length = 1
 	}
-	// Saved credit could earn a pass if the rates had less time to settle.
-	scale.settle = scale.length
+	// A shorter saturation would leave most thresholds undecided.
+	scale.saturation = scale.length
 	if slices.ContainsFunc(steps, scale.allowsVerdict) {
-		scale.settle = max(1, scale.length)
+		scale.saturation = max(1, scale.length)
 	}
 	return scale
 }
@@ -270,14 +288,11 @@ func lengthToFill(duration float64, steps []runner.ProbeStep) float64 {
 }
 
 // lengthForVerdict returns the factor with which the workload runs just long enough for exit code 0, if that fits the
-// duration apart from the time in which rates settle. Otherwise it returns 0. An overrun of some seconds is better than
+// duration apart from the saturations. Otherwise it returns 0. An overrun of some seconds is better than
 // no verdict.
 func lengthForVerdict(duration float64, steps []runner.ProbeStep) float64 {
-	withoutSettling := slices.Clone(steps)
-	for i := range withoutSettling {
-		withoutSettling[i].Settle = 0
-	}
-	longest := roundScale{length: lengthToFill(duration, withoutSettling)}
+	withoutSaturations := slices.DeleteFunc(slices.Clone(steps), func(s runner.ProbeStep) bool { return s.Saturates })
+	longest := roundScale{length: lengthToFill(duration, withoutSaturations)}
 	i := slices.IndexFunc(steps, longest.allowsVerdict)
 	if i < 0 {
 		return 0
@@ -297,8 +312,10 @@ func (r roundScale) apply(s runner.ProbeStep) runner.ProbeStep {
 		return s
 	}
 	s.Rounds = int(math.Ceil(float64(s.Rounds) * r.count))
+	if s.Saturates {
+		r.length = r.saturation
+	}
 	s.Duration = scaled(s.Duration, r.length)
-	s.Settle = scaled(s.Settle, r.settle)
 	s.Warmup = scaled(s.Warmup, min(1, r.length))
 	return s
 }
@@ -328,12 +345,6 @@ func (c *Prepared) addThresholds(req Request) error {
 		default:
 			c.Run.Thresholds = append(c.Run.Thresholds, t)
 		}
-	}
-	backend := profiles.ForBackend()
-	inProfile := slices.ContainsFunc(c.Run.Thresholds, func(t profiles.Threshold) bool { return t.Metric == backend.Metric })
-	lacksServers := len(req.Volumes) < 2 && c.Run.Workload.ServerCount() > 1
-	if lacksServers && c.hasStepFor(backend.Metric) && !inProfile {
-		c.Run.Thresholds = append(c.Run.Thresholds, backend)
 	}
 	c.Run.Omitted = profiles.Omitted(c.Run.Thresholds, c.Run.BuiltInThresholds())
 	for _, t := range req.Thresholds {
@@ -368,9 +379,7 @@ func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Run, error)
 			return certain, suspect
 		}
 	}
-	if !r.Soak {
-		r.Undecided = func(rec *results.Recording) []string { return evaluate.UndecidedSteps(c.result(rec)) }
-	}
+	r.Undecided = func(rec *results.Recording) []string { return evaluate.UndecidedSteps(c.result(rec)) }
 	rec, err := runSteps(r, ctx, c.Steps)
 	if err != nil {
 		return nil, err

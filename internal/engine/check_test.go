@@ -150,10 +150,24 @@ func TestRatesSettleInEveryRunThatCanPass(t *testing.T) {
 			req.Duration = time.Duration(seconds) * time.Second
 			steps := mustPrepare(t, req).Steps
 			canPass := stepNamed(t, steps, "workload").Duration.Round(time.Second) >= evaluate.MinLoad
-			if settle := stepNamed(t, steps, "write-iops").Settle; canPass && settle < settleTime {
-				t.Errorf("%s for %d s: the IOPS get %v to settle, want at least %v", name, seconds, settle, settleTime)
+			if settle := stepNamed(t, steps, "write-iops").Duration; canPass && settle < saturationTime {
+				t.Errorf("%s for %d s: the IOPS get %v to settle, want at least %v", name, seconds, settle, saturationTime)
 			}
 		}
+	}
+}
+
+// Profiles of the first release list the saturations before the workload.
+func TestSaturationsFollowTheWorkload(t *testing.T) {
+	req := newRequest(t, profiles.Default)
+	req.Profile.Thresholds = nil
+	req.Profile.Steps = []string{"write-iops", "fsync", "throughput", "workload", "failover"}
+	var got []string
+	for _, s := range mustPrepare(t, req).Steps {
+		got = append(got, s.Name)
+	}
+	if want := []string{"fsync", "workload", "write-iops", "throughput", "failover"}; !slices.Equal(got, want) {
+		t.Errorf("the steps run in the order %q, want %q", got, want)
 	}
 }
 
@@ -196,7 +210,7 @@ func TestBuiltinProfilesFillTheirDuration(t *testing.T) {
 			want := time.Duration(c.Run.Profile.Duration)
 			allowed := want / 10
 			if factor > 0 && factor < 1 { // the three rates keep their time
-				allowed = max(allowed, 3*settleTime)
+				allowed = max(allowed, 3*saturationTime)
 			}
 			if got, _ := runner.PlannedTime(c.Steps); (got-want).Abs() > allowed || got > c.Runner.TimeLimit {
 				t.Errorf("%s is planned for %v, want %v and at most %v", name, got, want, c.Runner.TimeLimit)

@@ -27,7 +27,7 @@ func cpusSuffice(run *results.Run, w workload.Workload) bool {
 			usedCPUs = max(usedCPUs, cpu.Used)
 		}
 	}
-	demand := evaluate.DemandOf(&run.Recording)
+	demand := evaluate.DemandOf(run)
 	// Work that waits for a CPU does not show how much it would use.
 	measured := demand != nil && usedCPUs > 0 && rounds.CPUUse().Limit() < measure.CPUsSaturated
 	if !measured || w.Server != run.Workload.Server {

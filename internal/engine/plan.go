@@ -55,6 +55,9 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 		deadline:    began.Add(timeLimit),
 		pendingTime: time.Duration(check.Run.Profile.Duration), // about four trials
 	}
+	if planDuration == 0 { // otherwise the user's time decides the length of the saturations
+		check.addLongerSaturations()
+	}
 	check.Runner.Observe = p.observer("")
 	const failFast = false
 	run, err := check.runWhole(ctx, failFast)
@@ -69,6 +72,16 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 	}
 	p.plan.Ended = time.Now().UTC()
 	return &p.plan, nil
+}
+
+// addLongerSaturations narrows the intervals of the volume's rates. The trials come close to those rates, and reuse
+// the saturations of the check.
+func (c *Prepared) addLongerSaturations() {
+	for i := range c.Steps {
+		if c.Steps[i].Saturates {
+			c.Steps[i].Rounds++
+		}
+	}
 }
 
 // planner runs the trials of a plan.
@@ -197,12 +210,8 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 	for _, s := range checkSteps {
 		described := s.Describe()
 		if !described.UnderLoad() {
-			reused := reusableRounds(&p.plan.Check, described)
-			for _, m := range reused.Metrics() { // the trial does not lack the rounds that were left out
-				described.Rounds = min(described.Rounds, len(reused.Readings(m)))
-			}
 			c.Run.Steps = append(c.Run.Steps, described)
-			c.Run.Rounds = append(c.Run.Rounds, reused...)
+			c.Run.Rounds = append(c.Run.Rounds, p.plan.Check.Rounds.OfStep(s.Name)...)
 			continue
 		}
 		isCluster := s.Probe.Info().RunsCluster()
@@ -279,21 +288,6 @@ func (p *planner) trialRequest(w workload.Workload) Request {
 	req.Profile = &profile
 	req.Thresholds = nil
 	return req
-}
-
-// reusableRounds returns the rounds of one of the check's steps that a trial can use. For IOPS and
-// throughput, these are only the rounds that the check's evaluation used: a trial has its own canary, so it
-// could not tell which of the check's rounds overlapped a stall.
-func reusableRounds(check *results.Run, step results.Step) (rounds measure.Rounds) {
-	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
-		if step.Measures(m) {
-			rounds = append(rounds, evaluate.CapacityOf(&check.Recording, m).Readings.Rounds()...)
-		}
-	}
-	if rounds == nil {
-		return check.Rounds.OfStep(step.Name)
-	}
-	return rounds
 }
 
 // try runs a trial at factor times w, until its first certain failure. It returns nil if the trial did not

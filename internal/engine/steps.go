@@ -22,10 +22,10 @@ type stepKind struct {
 	// those of one hour of a soak (see runner.Runner.Soak). quick and soak default to full.
 	full, quick, soak rounds
 	setup             time.Duration // see runner.ProbeStep
-	// final marks a step that measures a capacity. A soak runs it after the workload; see runner.ProbeStep.
+	// final marks a step that measures a capacity. A soak runs it only once, at its end; see runner.ProbeStep.
 	final bool
-	// settle is set for a step that saturates the volume to measure a capacity; see runner.ProbeStep.
-	settle time.Duration
+	// saturates marks a step that measures the IOPS or the throughput; see runner.ProbeStep.
+	saturates bool
 	// appliesTo, if set, restricts the step to some workloads. The step's time then adds to the profile's
 	// duration.
 	appliesTo func(workload.Workload) bool
@@ -53,13 +53,12 @@ var stepKinds = []stepKind{
 	},
 	{
 		name: "write-iops", probe: func(Request) probes.Probe { return &probes.WriteIOPS{} },
-		full: rounds{2, 200 * ms, 100 * ms}, soak: rounds{1, 200 * ms, 100 * ms}, settle: settleTime, setup: 250 * ms,
-		final: true,
+		full: rounds{1, saturationTime, 100 * ms}, setup: 250 * ms, final: true, saturates: true,
 	},
 	{
 		name: "throughput", probe: func(Request) probes.Probe { return &probes.Throughput{} },
-		full: rounds{2, 300 * ms, 0}, soak: rounds{1, 300 * ms, 0}, setup: 200 * ms, final: true,
-		settle: 2 * settleTime, // for the writes and the reads
+		full:  rounds{1, 2 * saturationTime, 0}, // for the writes and the reads
+		setup: 200 * ms, final: true, saturates: true,
 	},
 	{
 		name: "last-checksum", probe: lastChecksumProbe,
@@ -98,8 +97,8 @@ var stepKinds = []stepKind{
 	{name: "catchup", probe: catchupProbe, full: rounds{3, 95 * time.Second, 500 * ms}, setup: clusterSetup},
 }
 
-// settleTime is the least time for which a rate is measured; see probes.Env.
-const settleTime = 3 * time.Second
+// saturationTime is the least time for which a rate is measured.
+const saturationTime = 3 * time.Second
 
 // emulationSetup is the time to create and fill the stores of a workload on a healthy volume.
 const emulationSetup = 2 * time.Second
@@ -147,7 +146,7 @@ func (k stepKind) step(req Request) runner.ProbeStep {
 	return runner.ProbeStep{
 		Name: k.name, Probe: k.probe(req), Rounds: r.count, Duration: r.duration, Warmup: r.warmup, Setup: k.setup,
 		Shrink: true, Final: k.final && req.Profile.Soak && slices.Contains(req.Profile.Steps, "workload"),
-		Settle: k.settle, Saturates: k.settle > 0,
+		Saturates: k.saturates,
 	}
 }
 

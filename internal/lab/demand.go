@@ -73,7 +73,7 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	if err != nil {
 		return observation{}, err
 	}
-	measured := evaluate.DemandOf(&file.Check.Recording)
+	measured := evaluate.DemandOf(file.Check)
 	if measured == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}

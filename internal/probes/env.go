@@ -11,12 +11,9 @@ import (
 // Env is the environment of one round.
 type Env struct {
 	Dir      string        // an empty directory on the volume, private to the round
-	Duration time.Duration // how long to measure
+	Duration time.Duration // how long to measure; a saturation may take MaxSaturationFactor times as long
 	Warmup   time.Duration // how long to run before measuring
-	// Settle is the least time for which a probe that measures capacities saturates the volume, in place of Warmup and
-	// Duration. It goes on while a rate is falling, up to MaxSettleFactor times as long. With 0, it does not wait.
-	Settle time.Duration
-	Device string // the name in /proc/diskstats of the volume's block device, if known
+	Device   string        // the name in /proc/diskstats of the volume's block device, if known
 	// Canary controls the background writer that detects stalls during the round. It may be nil.
 	Canary *CanaryHandle
 	// Meter counts the operations that the progress line shows. It may be nil.

@@ -86,31 +86,24 @@ func (p *Throughput) Grow(bytes int64) {
 	p.ExtraFiles = int(min(bytes/sequentialSyncBytes, maxExtraFiles))
 }
 
-// Run implements Probe. The writes and the reads each get half of Env.Settle.
+// Run implements Probe. The writes and the reads each get half of the round.
 func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	restoreScheduler := addProcessors(minThroughputFiles)
 	defer restoreScheduler()
-	if env.Settle == 0 { // a short round would mostly allocate files, which is slower than the steady rate
-		p = &Throughput{Overwrite: p.Overwrite}
-	}
 	ring := newFileRing(p, env)
-	env.awaitPeers(ctx)
-	writes, err := measureSteady(env.Settle/2, env.Duration, func(length time.Duration) (measure.Round, error) {
-		return ring.measureWrites(ctx, length)
-	})
-	rounds := measure.Rounds{writes}
-	if err == nil {
-		err = env.repeatUntilPeersArrive(ctx, func() error {
+	writes, err := env.saturate(ctx, env.Duration/2, rateLoad{
+		window: func(length time.Duration) (measure.Round, error) { return ring.measureWrites(ctx, length) },
+		briefly: func() error {
 			_, err := ring.writeBatch(ring.batchSize)
 			return err
-		})
-	}
+		},
+	})
+	rounds := measure.Rounds{writes}
 	if err != nil {
 		return rounds, err
 	}
 
 	readers := newFileReaders(env, os.Open)
-	env.awaitPeers(ctx)
 	reads, err := readers.measureReads(ctx, env, ring.oldestFirst())
 	if readAnything := *rateOf(reads).Value > 0; readAnything {
 		rounds = append(rounds, reads)
@@ -119,15 +112,6 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 		return rounds, err
 	}
 	filesRead := int(readers.bytes.Load() / sequentialSyncBytes)
-	readAgain := func() error {
-		if _, err := evictDir(env.Dir); err != nil {
-			return err
-		}
-		return readers.readUntil(ctx, ring.oldestFirst(), time.Now())
-	}
-	if err := env.repeatUntilPeersArrive(ctx, readAgain); err != nil {
-		return rounds, err
-	}
 	return rounds, ring.verify(ctx, filesRead, readers.buffers[:sequentialChunk])
 }
 
@@ -263,7 +247,7 @@ func (r *fileRing) verify(ctx context.Context, count int, buffer []byte) error {
 	})
 }
 
-// measureWrites writes files, and returns the latency of the syncs and the throughput. It is a rateWindow.
+// measureWrites writes files, and returns the latency of the syncs and the throughput. It is the window of a rateLoad.
 func (r *fileRing) measureWrites(ctx context.Context, length time.Duration) (measure.Round, error) {
 	var files int                 // of the last batch
 	var syncLatency time.Duration // of each of them

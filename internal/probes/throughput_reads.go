@@ -26,7 +26,7 @@ const (
 // measureReads returns a round with the read throughput of Throughput. Each window goes on where the last one stopped,
 // because a cache below the file system may serve a file that was read before.
 func (r *fileReaders) measureReads(ctx context.Context, env *Env, paths []string) (measure.Round, error) {
-	return measureSteady(env.Settle/2, env.Duration/2, func(length time.Duration) (measure.Round, error) {
+	window := func(length time.Duration) (measure.Round, error) {
 		filesRead := int(r.bytes.Load()/sequentialSyncBytes) % max(1, len(paths))
 		paths = slices.Concat(paths[filesRead:], paths[:filesRead])
 		sampler := env.StartSampler()
@@ -34,7 +34,14 @@ func (r *fileReaders) measureReads(ctx context.Context, env *Env, paths []string
 		rate, err := r.readThroughput(ctx, env.Dir, paths, length)
 		stats := sampler.Stop()
 		return measure.NewRound(start, time.Since(start), stats, throughputOf(metrics.ReadThroughput, rate, stats)), err
-	})
+	}
+	briefly := func() error {
+		if _, err := evictDir(env.Dir); err != nil {
+			return err
+		}
+		return r.readUntil(ctx, paths, time.Now())
+	}
+	return env.saturate(ctx, env.Duration/2, rateLoad{window: window, briefly: briefly})
 }
 
 // readThroughput returns the bytes/s at which a few readers load files from the volume, as streams load their

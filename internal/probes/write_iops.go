@@ -34,8 +34,7 @@ func (p *WriteIOPS) Info() Info {
 		Footprint:    Footprint{Bytes: p.maxFileSize(), Files: 1},
 		Overhead:     3*grace + prefillTime(blockFileUnit),
 		BoundedSyncs: true,
-		// A rate is measured again after a stall, so the canary has to detect it. While writes complete,
-		// NoteProgress keeps the canary out of the queue.
+		// While writes complete, NoteProgress keeps the canary out of the queue.
 		NeedsCanary: true,
 		ParallelIO:  queueDepth,
 	}
@@ -56,24 +55,21 @@ func (p *WriteIOPS) Grow(bytes int64) { p.ExtraBytes = min(bytes, p.MaxExtraByte
 
 // Run implements Probe.
 func (p *WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	const settlePerFillTime = 6
-	file, err := createBlockFile(filepath.Join(env.Dir, "blocks"), p.maxFileSize(), env.Settle/settlePerFillTime)
+	const durationPerFillTime = 6
+	file, err := createBlockFile(filepath.Join(env.Dir, "blocks"), p.maxFileSize(), env.Duration/durationPerFillTime)
 	if err != nil {
 		return nil, err
 	}
 	restoreScheduler := addProcessors(queueDepth)
 	defer restoreScheduler()
 
-	env.awaitPeers(ctx)
-	round, err := measureSteady(env.Settle, env.Warmup+env.Duration, func(length time.Duration) (measure.Round, error) {
-		return file.measureIOPS(ctx, env.window(length))
-	})
-	if err == nil {
-		err = env.repeatUntilPeersArrive(ctx, func() error {
-			_, err := file.measureIOPS(ctx, env)
+	round, err := env.saturate(ctx, env.Duration, rateLoad{
+		window: func(length time.Duration) (measure.Round, error) { return file.measureIOPS(ctx, env.window(length)) },
+		briefly: func() error {
+			_, err := file.measureIOPS(ctx, env.window(batchTime))
 			return err
-		})
-	}
+		},
+	})
 	if !errors.Is(err, ErrAborted) { // otherwise writes are still using the file
 		err = errors.Join(err, file.Close())
 	}
@@ -90,7 +86,7 @@ func (p *WriteIOPS) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 	return measure.Rounds{round}, verifyEach(ctx, 1, func(int) error { return verifyCopy(env, file.Name(), file.head) })
 }
 
-// measureIOPS writes for the warm-up and the duration of env. It is a rateWindow.
+// measureIOPS writes for the warm-up and the duration of env. It is the window of a rateLoad.
 func (f *blockFile) measureIOPS(ctx context.Context, env *Env) (measure.Round, error) {
 	write := f.writeDirect
 	if !f.direct {

@@ -23,12 +23,19 @@ func ForVolume(w workload.Workload) []Threshold {
 	})
 }
 
-// ForBackend returns the threshold on the need of all servers together. A check of one volume has it in every profile,
-// because it limits what that check can promise.
-func ForBackend() Threshold {
-	t, _ := ParseThreshold(string(metrics.BackendUtilization) + " < 100%") // the text is a constant
+// ForSyncedIOPS returns the threshold on the IOPS of a workload whose messages wait for fsyncs, which holds in every
+// profile. The messages share their fsyncs when those get slower, so the tested volume may be fully used, and its latencies
+// show whether that suffices. They show nothing about a volume with fewer IOPS, which is what untested means.
+func ForSyncedIOPS(untested bool) Threshold {
+	text := string(metrics.IOPSUtilization) + " < 150%"
+	source := "A volume that ran the workload on far more IOPS than it sustains has used burst credits."
+	if untested {
+		text = string(metrics.IOPSUtilization) + " < 100%"
+		source = "Every message waits for an fsync, and the latencies were measured with more IOPS than a server would have."
+	}
+	t, _ := ParseThreshold(text) // the text is a constant
 	t.Level = LevelFail
-	t.Source = "Three real servers lost publishes on one disk of 70 MB/s, and none on three such disks."
+	t.Source = source
 	return t
 }
 

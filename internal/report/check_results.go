@@ -43,7 +43,7 @@ func (r checkBuilder) checkOf(f evaluate.Finding) page.Check {
 	switch c.Outcome {
 	case page.Skipped:
 		c.Message = "Its step did not run."
-		if f.Metric() == metrics.BackendUtilization && f.Value != nil {
+		if f.Reason == evaluate.HiddenBackend {
 			c.Message = "It applies only to pooled storage."
 		}
 	case page.Passed:

@@ -66,7 +66,7 @@ func (r checkBuilder) environment() (lines page.Lines) {
 	return lines
 }
 
-// describeMeasuredRates returns a text such as "write IOPS 3,000/s, write throughput 125 MB/s".
+// describeMeasuredRates returns a text such as "write IOPS 3,000/s, of which 1,800/s is certain" for each rate.
 func (r checkBuilder) describeMeasuredRates() string {
 	var rates []string
 	for _, m := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput} {
@@ -78,9 +78,12 @@ func (r checkBuilder) describeMeasuredRates() string {
 		if c.AtLeast {
 			text += " or more (limited by this machine)"
 		}
+		if c.Low < c.Value {
+			text += ", of which " + formatValue(c.Low, m.Unit()) + " is certain"
+		}
 		rates = append(rates, text)
 	}
-	return strings.Join(rates, ", ")
+	return strings.Join(rates, "; ")
 }
 
 // describeHost returns the platform, the CPUs and the memory.

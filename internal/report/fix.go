@@ -57,7 +57,10 @@ func describeFigures(fix capacity.Fix) (figures, conditions []string) {
 		required := fix.Required.Amounts()
 		figures = []string{formatCount(required.IOPS) + " IOPS", formatValue(required.Throughput, units.BytesPerSecond)}
 	}
-	if fix.MedianFsync > 0 {
+	switch {
+	case fix.HasMedianFsync:
+		figures = append(figures, "a median fsync that stays under "+units.FormatLatency(fix.MedianFsync)+", as this one's does")
+	case fix.MedianFsync > 0:
 		figures = append(figures, "a median fsync under "+units.FormatLatency(fix.MedianFsync))
 	}
 	for _, unmodeled := range fix.Unmodeled {

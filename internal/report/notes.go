@@ -11,7 +11,6 @@ import (
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
-	"storebench/internal/results/cause"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
@@ -31,7 +30,6 @@ func (r checkBuilder) mainNotes() (notes []string) {
 	if run.ChecksCluster() {
 		notes = append(notes, clusterNotes(run.Workload)...)
 	} else {
-		notes = append(notes, r.saturationNote())
 		notes = append(notes, assumptions(run.Workload)...)
 	}
 	notes = append(notes, unlimitedGrowthNote(run.Workload))
@@ -54,32 +52,6 @@ func (r checkBuilder) otherNotes() []string {
 			"CPU utilization; on Linux, enable it with the kernel parameter psi=1")
 	}
 	return unique(notes)
-}
-
-// saturationNote points out a device whose writes queued, although the workload used few of the IOPS that the device
-// had reached. It returns "" if there is no such round, if the run has no problem, or if a shortage explains the queue.
-func (r checkBuilder) saturationNote() string {
-	const lowUtilization = 0.1
-	problems := r.Verdict.Problems()
-	if len(problems) == 0 || slices.ContainsFunc(problems, evaluate.Finding.AboutShortage) {
-		return ""
-	}
-	maxIOPS := evaluate.CapacityOf(&r.Run.Recording, metrics.WriteIOPS).Value
-	for _, round := range r.Run.Rounds.Readings(metrics.Backlog).Rounds() {
-		d := round.System.Device
-		if d == nil {
-			continue
-		}
-		iops := float64(d.Reads+d.Writes) / round.Elapsed
-		queued := d.Busy >= cause.DeviceSaturated && d.WriteSeconds >= cause.DeviceSlow
-		countsFlushes := d.Flushes > 0 // Linux does not count those of a partition
-		flushesAreMuchFaster := countsFlushes && d.FlushSeconds < d.WriteSeconds/2
-		if queued && flushesAreMuchFaster && iops < lowUtilization*maxIOPS {
-			return fmt.Sprintf("under the workload, the device was %.0f%% busy at %s IOPS, although it had reached %s: "+
-				"a burst credit may have run out", 100*d.Busy, formatCount(iops), formatCount(maxIOPS))
-		}
-	}
-	return ""
 }
 
 // sentenceLines returns a line for each text, under one heading.
@@ -112,7 +84,7 @@ func (r checkBuilder) assumed() []string {
 
 // separateBackendsAssumption gives the need of all servers, for a run that holds only if each has its own backend.
 func separateBackendsAssumption(run *results.Run) string {
-	return fmt.Sprintf("the servers' volumes do not share a backend: at %s, %s, which would fail on what was measured. "+
+	return fmt.Sprintf("the servers' volumes do not share a backend: at %s, %s, which could fail on what was measured. "+
 		"To find out, test them together: %s",
 		formatRate(run.Workload.Whole().Rate()), evaluate.ClusterNeedOf(run), evaluate.TogetherCommand(run))
 }

@@ -48,6 +48,10 @@ func describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 	if f.Outcome == evaluate.NotMeasured && f.Reason == "" {
 		reason = notMeasured
 	}
+	if f.Reason == evaluate.RateUncertain {
+		reason.text = "The volume's rate varied or may include saved credit, so " + findingTitle(f) + " could also be " +
+			formatMetric(f.Metric(), f.Bound, f.Threshold.BaseUnit())
+	}
 	cause := describeCause(run, f, problems)
 	p := problem{
 		Headline: check.Problem.Of(run, f),
@@ -56,7 +60,6 @@ func describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 		Fix:      cmp.Or(cause.fix, reason.fix),
 	}
 	switch {
-	case f.Reason == evaluate.PooledBackend: // the texts of its check already say what is unknown
 	case f.IsThreshold() && !f.IsFault():
 		p.Headline = "This run does not show whether the " + targetName(run) + " can sustain the workload"
 		if f.Outcome == evaluate.Undecided || f.Threshold.Custom { // the workload itself is not in doubt
@@ -92,9 +95,9 @@ var notMeasured = explanation{"It was not measured", "run the check with --verbo
 
 // reasons explains the outcome of a threshold where its value does not.
 var reasons = map[evaluate.Reason]explanation{
-	evaluate.RateDropped: {text: "The rate fell during the run, as it does when a cache fills or burst credits run out"},
-	evaluate.StillFalling: {
-		"The rate was still falling at the end, as it does while a cache fills or burst credits run out",
+	evaluate.RateUncertain: {fix: "use a faster volume, or a longer --duration to measure this one more exactly"},
+	evaluate.RateUnsettled: {
+		"The volume's rate did not settle, as happens while a cache fills or burst credits run out",
 		"use a longer --duration, or --profile soak",
 	},
 	evaluate.TooFewSamples: {"There are too few samples for that percentile", "use a longer --duration"},
@@ -111,9 +114,9 @@ var reasons = map[evaluate.Reason]explanation{
 		"The workload did not run, so its needs are unknown", "use a profile with the workload step, and do not skip it",
 	},
 	evaluate.Saturated: {"Requests queue even with a warm cache, so the wait may be far longer", "fix the overload first"},
-	evaluate.UnknownQueue: {
-		"That holds only if the device has a long queue, which is not visible here",
-		"run the check where /sys/block shows the volume's device",
+	evaluate.OwnSaturation: {
+		"That happened while storebench saturated the volume, which may have caused it",
+		"run the check again, or use --profile soak, which watches for stalls for much longer",
 	},
 }
 

@@ -90,7 +90,7 @@ func (a *timeAxis) addSteps() {
 // they may have queued on a volume that kept working.
 func (a *timeAxis) addStalls() {
 	var stalls []page.Span
-	for _, s := range a.rec.Rounds.Readings(metrics.IOStall).Stalls() {
+	for _, s := range evaluate.StallsOf(a.rec) {
 		stalls = append(stalls, newSpan(a.rec.Since(s.Begin), s.Seconds, formatSeconds(s.Seconds)))
 	}
 	waits := slices.DeleteFunc(a.longOperations(), func(wait page.Span) bool {

@@ -179,7 +179,7 @@ func (r volumesBuilder) assumed() []string {
 func (r volumesBuilder) oneFileSystemAssumption() []string {
 	run := r.worst.Run
 	burst := run.Workload.WritebackBurst()
-	isShortened := run.Volume.LimitsWriteback() && burst.PartOfEach(len(run.InSameQueue())) != burst
+	isShortened := run.Volume.LimitsWriteback() && burst.PartOfEach(run.OnQueue()) != burst
 	if !isShortened || r.worst.Verdict.Status > results.Warn {
 		return nil
 	}

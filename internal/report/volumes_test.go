@@ -109,7 +109,6 @@ func TestAnswerOnOneOfSeveralServers(t *testing.T) {
 	} {
 		run := runtest.Limited(t, poolRates)
 		run.Volume.Device = system.Device{Name: "disk", Kind: kind, ThrottlesWriteback: true}
-		run.Thresholds = append(run.Thresholds, profiles.ForBackend())
 		r := OfCheck(run)
 		checkContains(t, output(t, r, "brief"), want...)
 		checkVerdict(t, r)
@@ -133,7 +132,6 @@ func TestPlanOfOneOfSeveralServers(t *testing.T) {
 			run := runtest.Limited(t, runtest.Rates{IOPS: 1500, Throughput: 3e9})
 			run.Workload = run.Workload.At(workload.Scenario{Rate: factor})
 			run.Volume.Device = system.Device{Name: "disk", Kind: kind, ThrottlesWriteback: true}
-			run.Thresholds = append(run.Thresholds, profiles.ForBackend())
 			for _, m := range []metrics.Metric{metrics.DemandDeviceIOPS, metrics.DemandProcessIOPS} {
 				*run.Rounds.Readings(m)[0].Value *= factor
 			}

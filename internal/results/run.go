@@ -74,6 +74,8 @@ type Run struct {
 	StoppedEarly bool            `json:"stopped_early,omitempty"`
 	Cluster      *RunningCluster `json:"cluster,omitempty"` // set if the run checks a running cluster
 	Gate         *Gate           `json:"gate,omitempty"`    // set if it was compared with a history
+	// Assumed is set only in the copies that evaluation makes.
+	Assumed Assumed `json:"-"`
 	// PartOf is set if this is the run of one of several volumes; see EachVolume.
 	PartOf *Run `json:"-"`
 }
@@ -168,6 +170,11 @@ type Step struct {
 
 // Measures reports whether the step is expected to measure a metric.
 func (s Step) Measures(m metrics.Metric) bool { return slices.Contains(s.Metrics, m) }
+
+// Saturates reports whether the step saturates the volume to measure its IOPS or its throughput.
+func (s Step) Saturates() bool {
+	return s.Measures(metrics.WriteIOPS) || s.Measures(metrics.WriteThroughput)
+}
 
 // UnderLoad reports whether the step's results depend on the size of the workload: it runs the
 // workload, a failover, a start-up or a cluster, or it is the canary, which runs alongside these steps.

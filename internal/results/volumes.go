@@ -31,18 +31,14 @@ func (c Colocation) OnKernel() int { return max(c.OnMachine(), 1+c.SameKernel) }
 // OnFileSystem returns the number of the run's volumes on the file system, including this one.
 func (c Colocation) OnFileSystem() int { return 1 + max(0, c.SameFileSystem) }
 
-// InSameQueue returns the recordings of the volumes that have one queue with that of run, including its own.
-func (run *Run) InSameQueue() (recordings []*Recording) {
-	volumes := run.Whole().Volumes
-	for i := range volumes {
-		if queue := volumes[i].Colocation.Queue; queue > 0 && queue == run.Colocation.Queue {
-			recordings = append(recordings, &volumes[i].Recording)
+// OnQueue returns the number of volumes that have one queue with that of run, including its own.
+func (run *Run) OnQueue() (volumes int) {
+	for _, v := range run.Whole().Volumes {
+		if v.Colocation.Queue > 0 && v.Colocation.Queue == run.Colocation.Queue {
+			volumes++
 		}
 	}
-	if recordings == nil {
-		return []*Recording{&run.Recording}
-	}
-	return recordings
+	return max(1, volumes)
 }
 
 // Whole returns the run of all volumes if run is that of one of them, and otherwise run.

@@ -9,7 +9,7 @@ workload:
   streams:
     - {count: 1, rate: 1000, size: 1KiB, consumers: [{count: 41}]}
 duration: 6m
-steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, publish-rate, catchup]
 thresholds:
   - fail: catchup_missing <= 0

@@ -10,7 +10,7 @@ workload:
     cipher: chacha
     max_concurrent_io: 4 # that server's default was 4 to 16, by its CPU count
 duration: 76s
-steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster, write-full-state-stall]
 thresholds:
   - fail: meta_snapshot.max < 2s

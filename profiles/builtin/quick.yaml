@@ -5,5 +5,5 @@ description: >-
   runs a cluster only with sync always, and can miss writeback and infrequent stalls.
 extends: raft
 duration: 34s
-steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, publish-rate]

@@ -1,6 +1,6 @@
 # The default profile.
 name: raft
-version: 14 # of all built-in profiles
+version: 15 # of all built-in profiles
 description: >-
   Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
   under that load, a cold start and a real three-server cluster. It fails on what breaks
@@ -13,7 +13,7 @@ workload:
       replicas: 3
       consumers: [{count: 43}]
 duration: 73s
-steps: [canary, fsync, dir-sync, write-iops, throughput, last-checksum, write-full-state, workload,
+steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster]
 thresholds:
   # Exceeding these breaks nats-server.
@@ -46,6 +46,11 @@ thresholds:
       raft.go). This alone fails a volume with 3 ms flushes, 2,000 groups and an I/O semaphore of 6.
   - fail: block_write.max < 2500ms
     source: The max ack of real servers can be twice the max of one run, and clients time out after 5 s.
+  - fail: block_write.max < 2s
+    when: gets
+    source: >-
+      Cache misses come in bursts, whose length varies between runs. Where one check measured 2 to 2.5 s, real requests
+      timed out in one of five runs.
   - fail: stream_utilization < 85%
     when: serial-fsyncs
     source: >-

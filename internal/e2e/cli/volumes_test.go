@@ -19,6 +19,7 @@ import (
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/volumetest"
+	"storebench/internal/text/units"
 )
 
 // lightWorkload lets three volumes share two CPUs with other tests.
@@ -34,23 +35,32 @@ func subdirs(t *testing.T, parent string, names ...string) (dirs []string) {
 	return dirs
 }
 
-// loadStart returns when the load of a reading began. The round of a steady rate covers only the end of that load, and
-// some volumes take longer to settle than others.
-func loadStart(r measure.Reading) time.Time {
-	if r.Settling == nil {
-		return r.Start
+// countedTime returns the time that the value of a reading is about. For a saturation, that is its later half.
+func countedTime(r measure.Reading) (from, to time.Time) {
+	if r.Saturation == nil {
+		return r.Start, r.Start
 	}
-	return r.Start.Add(time.Duration((r.Elapsed - r.Settling.Seconds) * float64(time.Second)))
+	start := r.Start.Add(units.FromSeconds(r.Elapsed))
+	for _, w := range r.Saturation.Windows {
+		start = start.Add(-units.FromSeconds(w.Seconds))
+	}
+	length := units.FromSeconds(r.Saturation.Seconds)
+	return start.Add(length / 2), start.Add(length)
 }
 
-// startSpreads returns, for each round that measured a metric, the time between its first and its last start.
+// startSpreads returns, for each round that measured a metric, by how much its countedTime differs between the volumes.
 func startSpreads(run *results.Run, metric metrics.Metric) (spreads []time.Duration) {
+	spread := func(times []time.Time) time.Duration {
+		return slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare))
+	}
 	for round := range run.Volumes[0].Rounds.Readings(metric) {
-		var starts []time.Time
+		var starts, ends []time.Time
 		for _, v := range run.Volumes {
-			starts = append(starts, loadStart(v.Rounds.Readings(metric)[round]))
+			from, to := countedTime(v.Rounds.Readings(metric)[round])
+			starts = append(starts, from)
+			ends = append(ends, to)
 		}
-		spreads = append(spreads, slices.MaxFunc(starts, time.Time.Compare).Sub(slices.MinFunc(starts, time.Time.Compare)))
+		spreads = append(spreads, max(spread(starts), spread(ends)))
 	}
 	return spreads
 }

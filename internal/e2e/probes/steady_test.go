@@ -18,7 +18,7 @@ func TestSavedCreditDoesNotCount(t *testing.T) {
 	for metric, test := range map[metrics.Metric]struct {
 		probe  probes.Probe
 		fault  string
-		settle time.Duration
+		length time.Duration
 		limit  float64
 	}{
 		metrics.WriteIOPS:       {&probes.WriteIOPS{}, "iops 500 after 1000", 3 * time.Second, 500},
@@ -27,11 +27,10 @@ func TestSavedCreditDoesNotCount(t *testing.T) {
 	} {
 		t.Run(string(metric), func(t *testing.T) {
 			t.Parallel()
-			env := newEnv(t, newVolume(t, test.fault).Path(), 200*time.Millisecond)
-			env.Settle = test.settle
+			env := newEnv(t, newVolume(t, test.fault).Path(), test.length)
 			rate := run(t, test.probe, env).Readings(metric)[0]
-			if *rate.Value > tolerance*test.limit || rate.Settling == nil {
-				t.Errorf("%.0f per second, %+v; want a steady rate of at most %.0f", *rate.Value, rate.Settling, test.limit)
+			if *rate.Value > tolerance*test.limit || rate.Saturation == nil {
+				t.Errorf("%.0f per second, %+v; want a steady rate of at most %.0f", *rate.Value, rate.Saturation, test.limit)
 			}
 		})
 	}

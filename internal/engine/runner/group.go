@@ -128,16 +128,19 @@ func (g *group) start(l Location, done <-chan struct{}) error {
 // name returns the name of the member's volume.
 func (m *member) name() string { return cmp.Or(m.Name, m.recording.Volume.Path, m.Dir) }
 
-// runEverywhere runs a round of s on all volumes at once. It follows the first round of a capacity with one on each
-// volume alone. The members record their own failures.
+// runEverywhere runs a round of s on all volumes at once. Once every capacity has had its first round, each volume
+// repeats those alone. The members record their own failures.
 func (g *group) runEverywhere(ctx context.Context, s *step) error {
 	g.runOn(ctx, g.members, roundRequest{Step: s.Name, Number: s.roundsStarted})
-	if s.roundsStarted > 1 || !s.runsAlone(len(g.members)) {
+	isPending := func(other *step) bool { return other.Saturates && other.roundsStarted == 0 && !other.stopped }
+	if !s.runsAlone(len(g.members)) || s.roundsStarted > 1 || slices.ContainsFunc(g.steps, isPending) {
 		return nil
 	}
-	for _, m := range g.members {
-		if g.halted == nil && !s.stopped && ctx.Err() == nil {
-			g.runOn(ctx, []*member{m}, roundRequest{Step: s.Name, Number: s.roundsStarted, Alone: true})
+	for _, capacity := range g.steps {
+		for _, m := range g.members {
+			if capacity.Saturates && !capacity.stopped && g.halted == nil && ctx.Err() == nil {
+				g.runOn(ctx, []*member{m}, roundRequest{Step: capacity.Name, Number: 1, Alone: true})
+			}
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func TestGroupRunsEveryRoundEverywhere(t *testing.T) {
 		if v.Name != r.Volumes[i].Dir || syncs != 2 || together != 3 || alone != 1 || len(v.Incidents) > 0 {
 			t.Errorf("%s: %d rounds of syncs, %d of IOPS and %d alone; incidents %+v", v.Name, syncs, together, alone, v.Incidents)
 		}
-		if want := (results.Colocation{SameMachine: 2, SameFileSystem: 2, Queue: 1}); v.Colocation != want {
+		if want := (results.Colocation{SameMachine: 2, SameKernel: 2, SameFileSystem: 2, Queue: 1}); v.Colocation != want {
 			t.Errorf("%s: %+v", v.Name, v.Colocation)
 		}
 	}

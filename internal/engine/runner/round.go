@@ -98,7 +98,10 @@ func (r *session) runWorker(ctx context.Context, s *step) error {
 // awaitRound records the measurements of a round's worker, and returns how the round ended.
 func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent], s *step) error {
 	sampler := startCPUSampler(p.PID())
-	longest := s.Warmup + s.Duration + probes.MaxSettleFactor*s.settleTime(s.roundsStarted)
+	longest := s.measuringTime(s.roundsStarted)
+	if s.Saturates {
+		longest *= probes.MaxSaturationFactor
+	}
 	timeout := r.capToDeadline(longest + s.Probe.Info().Overhead + r.maxOverrun())
 	aborted := false
 	stopped := false
@@ -174,9 +177,8 @@ func (r *session) roundInput(s *step) roundInput {
 		Name:        fmt.Sprintf("round-%d", r.rounds+1),
 		AbortedDirs: r.abortedDirs,
 		Probe:       portable{s.Probe},
-		Duration:    s.Duration,
+		Duration:    s.durationOf(s.roundsStarted),
 		Warmup:      s.Warmup,
-		Settle:      s.settleTime(s.roundsStarted),
 		Canary:      r.canary() != nil,
 		Device:      r.result.Volume.Device.Name,
 		Servers:     r.primary().Servers,

@@ -30,7 +30,6 @@ type roundInput struct {
 	Probe       portable
 	Duration    time.Duration
 	Warmup      time.Duration
-	Settle      time.Duration
 	MinSlice    time.Duration // downsample to slices of this length; 0 keeps all
 	Device      string
 	Servers     sampling.VolumeServers // of the volume
@@ -137,7 +136,6 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, peers prob
 		return errors.Join(err, canary.Stop(aborted))
 	}
 	env.Probe = probe.Info()
-	env.Settle = in.Settle
 	env.Canary = canary
 	env.Peers = peers
 	for _, name := range in.AbortedDirs {

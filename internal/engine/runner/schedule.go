@@ -31,6 +31,7 @@ func (r *session) schedule(ctx context.Context) {
 			}
 		}
 	}
+	r.repeatUndecided(ctx)
 }
 
 // runSets runs the rounds of the steps that are not Final.
@@ -48,7 +49,8 @@ func (r *session) runSets(ctx context.Context) {
 			if !s.isDue(set, plannedSets) || s.stopped || r.halted != nil {
 				continue
 			}
-			if r.confirmFailure(ctx) {
+			// A saturation follows the workload without a pause. It also explains a failure of the workload.
+			if !s.Saturates && r.confirmFailure(ctx) {
 				return
 			}
 			if s.roundsStarted >= s.Rounds && !r.Soak { // confirmFailure has run this step's remaining rounds
@@ -65,7 +67,6 @@ func (r *session) runSets(ctx context.Context) {
 		}
 		rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
-	r.repeatUndecided(ctx)
 }
 
 // finalStepsDue reports whether the Final steps should follow a round of last: it ran the workload, if any step
@@ -124,7 +125,8 @@ func (r *session) repeatUndecided(ctx context.Context) {
 		undecided := r.Undecided(r.recording())
 		ranAny := false
 		for _, s := range r.steps {
-			if s.IsCanary() || !slices.Contains(undecided, s.Name) {
+			hadAllTime := r.Soak && !s.Final
+			if s.IsCanary() || hadAllTime || !slices.Contains(undecided, s.Name) {
 				continue
 			}
 			if r.round(ctx, s) {

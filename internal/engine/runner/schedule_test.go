@@ -234,11 +234,10 @@ func TestSoakEndsWithFinalSteps(t *testing.T) {
 	}
 }
 
-// The first round measures the steady rate, the second only checks it, and a further one has to replace it.
-func TestRoundsThatSettle(t *testing.T) {
-	s := ProbeStep{Rounds: 2, Duration: time.Second, Settle: 3 * time.Second}
-	got := []time.Duration{s.settleTime(1), s.settleTime(2), s.settleTime(3)}
-	if want := []time.Duration{s.Settle, 0, 2 * s.Settle}; !slices.Equal(got, want) {
-		t.Errorf("the rounds settle for %v, want %v", got, want)
+func TestSaturationsGetLonger(t *testing.T) {
+	s := ProbeStep{Rounds: 1, Duration: 3 * time.Second, Saturates: true}
+	got := []time.Duration{s.durationOf(1), s.durationOf(2), s.durationOf(3)}
+	if want := []time.Duration{3 * time.Second, 12 * time.Second, 24 * time.Second}; !slices.Equal(got, want) {
+		t.Errorf("the rounds last %v, want %v", got, want)
 	}
 }

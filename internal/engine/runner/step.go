@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"reflect"
 	"time"
 
@@ -17,9 +16,6 @@ type ProbeStep struct {
 	Rounds   int
 	Duration time.Duration // the time for which a round measures
 	Warmup   time.Duration // the time for which the load runs before Duration
-	// Settle replaces Warmup and Duration in the first round; see probes.Env. It doubles for each round that
-	// is added to decide a threshold. The other rounds only show whether a rate has fallen since.
-	Settle time.Duration
 	// Setup is the time that a round needs on a healthy volume to prepare, in addition to roundOverhead.
 	Setup time.Duration
 	// Shrink lets a probes.Fitter adapt to the machine and the volume.
@@ -27,8 +23,9 @@ type ProbeStep struct {
 	// Final makes a soak run the step's rounds only once, back to back and straight after the last round of the
 	// workload, when that has spent the volume's burst credit.
 	Final bool
-	// Saturates marks a step that measures a capacity. A run on several volumes also runs it on each of them alone, to
-	// find out whether they share a limit.
+	// Saturates marks a step that measures a capacity. Each of its rounds is longer than the one before, and so narrows
+	// the measure.SustainedRate. A run on several volumes also runs it on each of them alone, to find out whether they
+	// share a limit.
 	Saturates bool
 }
 
@@ -68,22 +65,19 @@ func cloneProbe(probe probes.Probe) probes.Probe {
 	return clone.Interface().(probes.Probe)
 }
 
-// settleTime returns the Settle of a round, counted from 1.
-func (s ProbeStep) settleTime(round int) time.Duration {
-	const maxDoublings = 2
-	if round == 1 {
-		return s.Settle
+// saturationFactors are the lengths of the rounds of a step that Saturates, as multiples of its Duration.
+var saturationFactors = []time.Duration{1, 4, 8}
+
+// durationOf returns the time for which a round, counted from 1, measures.
+func (s ProbeStep) durationOf(round int) time.Duration {
+	if !s.Saturates {
+		return s.Duration
 	}
-	if added := round - s.Rounds; added > 0 {
-		return s.Settle << min(added, maxDoublings)
-	}
-	return 0
+	return s.Duration * saturationFactors[min(round, len(saturationFactors))-1]
 }
 
 // measuringTime returns how long a round, counted from 1, warms up and measures on a healthy volume.
-func (s ProbeStep) measuringTime(round int) time.Duration {
-	return cmp.Or(s.settleTime(round), s.Warmup+s.Duration)
-}
+func (s ProbeStep) measuringTime(round int) time.Duration { return s.Warmup + s.durationOf(round) }
 
 // roundTime returns how long a round, counted from 1, takes on a healthy volume.
 func (s ProbeStep) roundTime(round int) time.Duration {
@@ -122,7 +116,7 @@ func newSteps(steps []ProbeStep) (all []*step) {
 // expectedTime returns how long a round, counted from 1, will take: as measured if all rounds are alike, or else as
 // planned.
 func (s *step) expectedTime(round int) time.Duration {
-	if s.maxRoundTime > 0 && s.Settle == 0 {
+	if s.maxRoundTime > 0 && !s.Saturates {
 		return s.maxRoundTime
 	}
 	return s.roundTime(round)

@@ -21,6 +21,8 @@ type Fix struct {
 	// MedianFsync is the highest latency that suffices, in seconds. It is 0 if the tested volume has that, unless
 	// the volume lacks the rates and messages wait for fsyncs.
 	MedianFsync float64
+	// HasMedianFsync reports that the tested volume already has that latency.
+	HasMedianFsync bool
 	// Unmodeled are the findings that these figures do not remove, so the volume must also meet their thresholds.
 	Unmodeled []evaluate.Finding
 	// Volume is a recommended type, if possible of the vendor of the tested volume. It is nil if no type suffices.
@@ -36,6 +38,8 @@ type Fix struct {
 func FixFor(run *results.Run, findings ...evaluate.Finding) Fix {
 	fix := cheaperFix(run, thresholdsToFix(run, findings...))
 	fix.MedianFsync = medianFsyncFor(run, fix, findings)
+	measured, _ := measuredVolumeOf(run) // a latency that was not measured is 0
+	fix.HasMedianFsync = measured.fsyncSeconds > 0 && measured.fsyncSeconds <= fix.MedianFsync
 	for _, f := range findings {
 		if f.IsThreshold() && !fix.removes(f) {
 			fix.addUnmodeled(f)
@@ -193,7 +197,7 @@ func sizingOfRun(run *results.Run, thresholds []profiles.Threshold) (sizing, Sup
 	measured, _ := measuredVolumeOf(run) // a rate that was not measured is 0, and so too low
 	volume := measured.supplyFor(run)
 	s := sizingOn(volume, run.Workload, thresholds)
-	if demand := evaluate.DemandOf(&run.Recording); demand != nil {
+	if demand := evaluate.DemandOf(run); demand != nil {
 		s.demand.WriteIOPS = max(s.demand.WriteIOPS, demand.WriteIOPS)
 		s.demand.ReadIOPS = max(s.demand.ReadIOPS, demand.ReadIOPS)
 		s.demand.WriteThroughput = max(s.demand.WriteThroughput, demand.WriteThroughput)

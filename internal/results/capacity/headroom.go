@@ -27,7 +27,7 @@ const minGrowth, maxGrowth = 1e-6, 1e6
 // HeadroomOf returns the EstimateHeadroom of a run that has the verdict v. It returns nil if the run has refuted that
 // estimate, by failing at a load for which the volume should suffice, or if the estimate may rest on burst credits.
 func HeadroomOf(run *results.Run, v evaluate.Verdict) *Headroom {
-	if v.Has(evaluate.RuleBurstCredits) {
+	if v.Has(evaluate.RuleBurstCredits) || v.Has(evaluate.RuleInstance) {
 		return nil
 	}
 	h := EstimateHeadroom(run)

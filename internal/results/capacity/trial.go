@@ -91,7 +91,7 @@ func (t Trial) judged(ignored []evaluate.Finding) Trial {
 	t.addProblems(slices.DeleteFunc(t.verdict.Problems(), func(f evaluate.Finding) bool {
 		return f.Outcome == evaluate.Warned && hasFindingLike(ignored, f)
 	}))
-	demand := evaluate.DemandOf(&t.Run.Recording)
+	demand := evaluate.DemandOf(t.Run)
 	if t.needsWholeLoad && demand != nil && demand.Fraction < 1 {
 		t.MachineLimit = demand.LimitedBy
 		t.Status = max(t.Status, results.Inconclusive)
@@ -138,7 +138,7 @@ func (t *Trial) addProblems(problems []evaluate.Finding) {
 		case status >= results.Inconclusive, evaluate.DependsOnLoad(t.Run, f):
 			t.Status = max(t.Status, status)
 			t.Problems = append(t.Problems, f)
-			blamesVolume := status == results.Warn || status == results.Fail || f.Reason == evaluate.PooledBackend
+			blamesVolume := status == results.Warn || status == results.Fail || f.Rule == evaluate.RuleBackend
 			if blamesVolume && t.Bottleneck == nil {
 				t.Bottleneck = &f
 			}

@@ -346,7 +346,7 @@ func TestGateSeesSlowPeriods(t *testing.T) {
 func TestSteadyRateStartsNewBaseline(t *testing.T) {
 	steady := func(run *results.Run) {
 		for _, r := range run.Rounds.Readings(metrics.WriteIOPS) {
-			r.Round.Measurements[0].Settling = &measure.Settling{Seconds: 3}
+			r.Round.Measurements[0].Saturation = &measure.Saturation{Seconds: 3}
 		}
 	}
 	n := &nightly{t: t}

@@ -143,7 +143,7 @@ func ratesOf(run *results.Run) (values []Value) {
 			ID: id, Name: id, Unit: rate.metric.Unit(), Value: measured.Value, AtLeast: measured.AtLeast,
 			Harmless: rate.needed / harmlessUtilization,
 		}
-		if measured.Readings[0].Settling != nil { // a short round can be several times as fast on the same volume
+		if measured.Readings[0].Saturation != nil { // a short round can be several times as fast on the same volume
 			value.Load = "steady"
 		}
 		values = append(values, value)

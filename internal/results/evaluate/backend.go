@@ -11,7 +11,6 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
-	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/system"
 	"storebench/internal/text/escape"
@@ -25,7 +24,7 @@ type ClusterNeed struct {
 
 // ClusterNeedOf returns the need of all servers, or nil if the demand of one was not measured.
 func ClusterNeedOf(run *results.Run) *ClusterNeed {
-	d := DemandOf(&run.Recording)
+	d := DemandOf(run)
 	if d == nil {
 		return nil
 	}
@@ -41,31 +40,41 @@ func (n ClusterNeed) String() string {
 	return fmt.Sprintf("%d servers need %s IOPS and %s in all", n.Servers, formatCount(n.IOPS), formatThroughput(n.Throughput))
 }
 
-// backendUtilization derives how close the need of all servers comes to failing the tested volume. It multiplies each
-// value that is a demand over a capacity, divides it by its failure threshold, and takes the highest.
+// loadOfAllServers returns the need of all servers for a rate, as a multiple of the need of the busiest one.
+func loadOfAllServers(run *results.Run, rate metrics.Metric) float64 {
+	factors := run.Workload.ClusterFactors()
+	if rate == metrics.WriteIOPS {
+		return factors.IOPS
+	}
+	return factors.Throughput
+}
+
+// sharingBackend returns a copy of run whose volume has only one server's part of what it delivered. Volumes that were
+// tested together have delivered only that.
+func sharingBackend(run *results.Run) *results.Run {
+	shared := *run
+	shared.Assumed.SharedBackend = !run.Together()
+	return &shared
+}
+
+// backendUtilization derives how close the need of all servers comes to failing the tested volume. It is the highest
+// value of a shortage on a shared backend, divided by its failure threshold.
 func backendUtilization(run *results.Run) (highest derivation, found bool) {
 	hasMetric := run.StepOf(metrics.BackendUtilization).Name != ""
-	if !hasMetric || DemandOf(&run.Recording) == nil {
+	if !hasMetric || DemandOf(run) == nil {
 		return derivation{}, false
 	}
-	factors := run.Workload.ClusterFactors()
-	if run.Together() { // the capacity of each volume is already its part of the backend
-		factors = workload.ClusterFactors{IOPS: 1, Throughput: 1}
-	}
-	for _, t := range run.Thresholds {
+	shared := sharingBackend(run)
+	for _, t := range thresholdsOf(shared) {
 		check := CheckOf(string(t.Metric))
 		if check.Kind != Shortage || t.Level != profiles.LevelFail || t.Op.HigherIsBetter() || t.Value <= 0 {
 			continue
 		}
-		d, measured := check.derive(run)
+		d, measured := check.derive(shared)
 		if !measured {
 			return derivation{}, false
 		}
-		factor := factors.Throughput
-		if t.Metric == metrics.IOPSUtilization {
-			factor = factors.IOPS
-		}
-		value := factor * d.value / t.Value
+		value := d.value / t.Value
 		if !found || value > highest.value {
 			highest = derivation{value: value, capacity: d.capacity}
 			found = true
@@ -74,41 +83,52 @@ func backendUtilization(run *results.Run) (highest derivation, found bool) {
 	return highest, found
 }
 
-// BackendOf returns the backend of a run's volume, and the kind of storage that shows it.
+// BackendOf returns the backend of a run's volume, and the kind of storage that shows it. The name of a type explains
+// only a device that does not show its backend.
 func BackendOf(run *results.Run) (system.Backend, string) {
 	backend, kind := run.Volume.Backend()
 	hasNamedLimits := run.KnownType().IOPS > 0
 	// Some disks of EC2 and Azure look like those of any other hypervisor.
-	isCloudDisk := backend == system.HiddenBackend && run.Host.Platform != "" && run.Disks().Vendor != ""
-	if hasNamedLimits || isCloudDisk {
+	isCloudDisk := run.Host.Platform != "" && run.Disks().Vendor != ""
+	if backend == system.HiddenBackend && (hasNamedLimits || isCloudDisk) {
 		backend = system.OwnBackend
 	}
 	return backend, kind
 }
 
-// MayShareBackend reports whether a run has tested one volume of pooled storage, and is judged by the need of all servers.
-func MayShareBackend(run *results.Run) bool {
+// isAloneOn reports whether a run has tested only one server's volume, on a kind of backend. It is false if the user
+// has a failure threshold on the need of all servers, and so has said how much of that the backend must deliver.
+func isAloneOn(run *results.Run, kind system.Backend) bool {
 	backend, _ := BackendOf(run)
-	isBuiltIn := func(t profiles.Threshold) bool { return t.Metric == metrics.BackendUtilization && !t.Custom }
-	return backend == system.PooledBackend && slices.ContainsFunc(run.Thresholds, isBuiltIn)
+	isUsers := func(t profiles.Threshold) bool {
+		return t.Metric == metrics.BackendUtilization && t.Custom && t.Level == profiles.LevelFail
+	}
+	lacksServers := !run.Together() && run.Workload.ServerCount() > 1
+	return backend == kind && lacksServers && !slices.ContainsFunc(run.Thresholds, isUsers)
 }
 
-// applyBackend turns the comparison of the built-in threshold on metrics.BackendUtilization into its outcome. The other
-// servers may have their own backends, so that is never a failure.
-func (c *decision) applyBackend() {
-	backend, _ := BackendOf(c.run)
-	c.Reason = ""
-	switch {
-	case c.Value == nil, backend == system.OwnBackend, c.run.Workload.ServerCount() == 1:
-		c.Outcome = Skipped
-	case !c.exceedsThreshold():
-		c.Outcome = Passed
-	case backend == system.PooledBackend:
-		c.setInconclusive(PooledBackend)
-	default:
-		c.Outcome = Skipped
-		c.Reason = HiddenBackend
+// MayShareBackend reports whether a run has tested one volume of pooled storage, and is judged by the need of all servers.
+func MayShareBackend(run *results.Run) bool { return isAloneOn(run, system.PooledBackend) }
+
+// onPooledBackend returns a copy of run that shares its backend with the other servers, or nil unless it MayShareBackend.
+func onPooledBackend(run *results.Run) []*results.Run {
+	if !MayShareBackend(run) {
+		return nil
 	}
+	return []*results.Run{sharingBackend(run)}
+}
+
+// hiddenBackendCondition returns a finding if the verdict on a virtual disk holds only as long as the other servers do
+// not share its backend. Nearly every virtual machine has such a disk, so that does not change the verdict.
+func hiddenBackendCondition(run *results.Run, findings []Finding, others []unknown) []Finding {
+	if !isAloneOn(run, system.HiddenBackend) {
+		return nil
+	}
+	hidden := unknown{RuleBackend, func(run *results.Run) []*results.Run { return []*results.Run{sharingBackend(run)} }}
+	if worstStatus(problemsInWorstCase(run, findings, append(slices.Clip(others), hidden)...)) <= results.Warn {
+		return nil
+	}
+	return []Finding{{Rule: RuleBackend, Outcome: Skipped, Reason: HiddenBackend}}
 }
 
 // AssumesSeparateBackends reports whether the verdict holds only if the other servers' volumes do not share the backend
@@ -117,16 +137,17 @@ func (v Verdict) AssumesSeparateBackends() bool {
 	return slices.ContainsFunc(v.Findings, func(f Finding) bool { return f.Reason == HiddenBackend })
 }
 
-func backendEvidence(run *results.Run, f Finding) string {
-	text := fmt.Sprintf("%s, which would fail on the %s IOPS and %s that were measured", ClusterNeedOf(run),
-		formatCount(SustainedCapacityOf(run, metrics.WriteIOPS).Value),
+func backendUtilizationEvidence(run *results.Run, f Finding) string {
+	return fmt.Sprintf("%s, which is %.0f%% of what would fail this volume", ClusterNeedOf(run), 100**f.Value)
+}
+
+func pooledBackendEvidence(run *results.Run, _ Finding) string {
+	_, kind := BackendOf(run)
+	text := fmt.Sprintf("The volume is on pooled storage (%s), so the other servers may share the %s IOPS and %s that were measured",
+		kind, formatCount(SustainedCapacityOf(run, metrics.WriteIOPS).Value),
 		formatThroughput(SustainedCapacityOf(run, metrics.WriteThroughput).Value))
-	if f.Threshold.Custom {
-		text = fmt.Sprintf("%s, which is %.0f%% of what would fail this volume", ClusterNeedOf(run), 100**f.Value)
-	}
-	if f.Reason == PooledBackend {
-		_, kind := BackendOf(run)
-		text += fmt.Sprintf(". The volume is on pooled storage (%s), so the others may share those limits", kind)
+	if need := ClusterNeedOf(run); need != nil {
+		text += ". " + need.String()
 	}
 	return text
 }

@@ -2,7 +2,6 @@ package evaluate
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"storebench/internal/profiles/metrics"
@@ -15,79 +14,42 @@ import (
 // Capacity is a rate that the volume delivers.
 type Capacity struct {
 	Metric metrics.Metric `json:"metric"`
-	// Value is the steady rate, or 0 if no round measured the rate. If no round waited for the rate to settle, it is
-	// that of the median round.
-	Value float64 `json:"value"`
-	// AtLeast reports that Value is a lower bound, because the load generator or its CPUs limited the rate.
+	// SustainedRate is zero if no round measured the rate.
+	measure.SustainedRate
+	// AtLeast reports that the volume may be faster still, because the load generator or its CPUs limited the rate.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Unsettled reports that the rate was still falling, so the volume may sustain less than Value.
-	Unsettled bool `json:"unsettled,omitempty"`
-	// DroppedFrom is the rate of the earlier rounds, if Value is far below that.
-	DroppedFrom float64 `json:"dropped_from,omitempty"`
 	// LimitedByType reports that Value is what the volume's type sustains, which is less than was measured.
 	LimitedByType bool `json:"limited_by_type,omitempty"`
-	// Readings are the readings that Value comes from.
+	// Readings are the readings that show what limited the rate.
 	Readings measure.Readings `json:"-"`
 }
 
 // measured reports whether any round counts for the capacity.
 func (c Capacity) measured() bool { return len(c.Readings) > 0 }
 
-// dropped reports whether the rate fell steeply in the last rounds; see DroppedFrom.
-func (c Capacity) dropped() bool { return c.DroppedFrom > 0 }
-
 // CapacityOf returns the capacity that the rounds of a metric show.
 func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
-	return capacityOfValues(rec, metric, rec.Rounds.Readings(metric))
+	c := capacityOf(metric, rec.Rounds.Readings(metric))
+	// Several volumes at once may take all CPUs, but none of them can be faster than it is alone.
+	alone := capacityOf(metric, rec.Alone.Readings(metric))
+	if c.AtLeast && alone.measured() && !alone.AtLeast {
+		c.High = max(c.High, alone.High)
+		c.Readings = alone.Readings
+	}
+	return c
 }
 
-// capacityOfValues is like CapacityOf, but for some of the metric's readings.
-func capacityOfValues(rec *results.Recording, metric metrics.Metric, readings measure.Readings) Capacity {
+// capacityOf is like CapacityOf, but for some of the metric's readings.
+func capacityOf(metric metrics.Metric, readings measure.Readings) Capacity {
+	c := Capacity{Metric: metric}
 	readings = readings.Where(func(r measure.Reading) bool { return r.Value != nil })
-	return capacityOf(rec, metric, readings, func(r measure.Reading) float64 { return *r.Value })
-}
-
-// capacityOf is like CapacityOf, but for the given readings and any rate that can be computed from a reading.
-func capacityOf(
-	rec *results.Recording, metric metrics.Metric, readings measure.Readings, rate func(measure.Reading) float64,
-) Capacity {
-	if slices.ContainsFunc(readings, hasSettling) {
-		return steadyCapacity(readings, isStallFree(rec))
+	if len(readings) == 0 {
+		return c
 	}
-	c := Capacity{Metric: metric, Readings: readings.Where(isStallFree(rec))}
-	if !c.measured() {
-		plannedRounds := max(1, rec.StepOf(metric).Rounds)
-		if len(readings) < plannedRounds {
-			return c
-		}
-		// All planned rounds overlapped a stall, so stalling is the volume's normal state. The best round
-		// counts.
-		best := slices.MaxFunc(readings, func(a, b measure.Reading) int { return cmp.Compare(rate(a), rate(b)) })
-		c.Readings = measure.Readings{best}
-	}
-
-	var rates []float64
-	for _, r := range c.Readings {
-		rates = append(rates, rate(r))
-	}
-	c.Value = measure.Median(rates)
-
-	// Use the last two rounds instead if both were far slower than the median, as after a burst credit.
-	lastTwo := rates[max(0, len(rates)-2):]
-	if recent := slices.Max(lastTwo); recent < c.Value/minSlowdown {
-		c.DroppedFrom = c.Value
-		c.Value = recent
-	}
-
-	// Mark Value as a lower bound if the load generator limited a round that determines Value, or a slower
-	// round. A faster round could be faster still without changing Value.
-	highestCounted := lowestFrom(rates, c.Value)
-	for i, r := range c.Readings {
-		affectsValue := rates[i] <= highestCounted
-		if limitedByGenerator(r) && affectsValue {
-			c.AtLeast = true
-		}
-	}
+	c.SustainedRate, c.Readings = readings.Sustained()
+	// A round above the median could be faster still without changing it.
+	slowestFirst := slices.SortedFunc(slices.Values(c.Readings), func(a, b measure.Reading) int { return cmp.Compare(*a.Value, *b.Value) })
+	c.AtLeast = slices.ContainsFunc(slowestFirst[:len(slowestFirst)/2+1], limitedByGenerator)
 	return c
 }
 
@@ -96,23 +58,27 @@ func limitedByGenerator(r measure.Reading) bool {
 	return r.AtLeast || r.System.CPUUse().Limit() >= measure.CPUsSaturated
 }
 
-// lowestFrom returns the lowest of rates that is at least floor. If floor is the median of an even number of
-// rates, that is the higher of the two in the middle.
-func lowestFrom(rates []float64, floor float64) float64 {
-	lowest := math.Inf(1)
-	for _, rate := range rates {
-		if rate >= floor {
-			lowest = min(lowest, rate)
-		}
-	}
-	return lowest
+// SustainedCapacityOf returns the capacity by which a run is judged: its CapacityOf, within what the types of its
+// volume and its instance sustain.
+func SustainedCapacityOf(run *results.Run, metric metrics.Metric) Capacity {
+	return asAssumed(run, limitedToType(run, CapacityOf(&run.Recording, metric)))
 }
 
-// isStallFree returns a test for the readings whose round overlaps no I/O stall. Any other round measures the stall
-// and not the capacity.
-func isStallFree(rec *results.Recording) func(measure.Reading) bool {
-	stalls := rec.Rounds.Readings(metrics.IOStall).Stalls()
-	return func(r measure.Reading) bool { return !slices.ContainsFunc(stalls, r.Overlaps) }
+// asAssumed returns a capacity as it is in the case that a copy of a run stands for.
+func asAssumed(run *results.Run, c Capacity) Capacity {
+	if run.Assumed.SharedBackend {
+		servers := loadOfAllServers(run, c.Metric)
+		c.Low /= servers
+		c.Value /= servers
+		c.High /= servers
+	}
+	switch run.Assumed.Rates {
+	case results.LowestRates:
+		c.Value = c.Low
+	case results.HighestRates:
+		c.Value = c.High
+	}
+	return c
 }
 
 // Use is a demand and the capacity that serves it, both in the unit of the capacity's metric.
@@ -173,10 +139,15 @@ func ifMeasured(uses []Use) []Use {
 
 // WritebackBurst returns the bytes of I/O for which a stream can wait on the volume of a run.
 func WritebackBurst(run *results.Run) float64 {
-	if run.Volume.LimitsWriteback() {
-		return run.Workload.WritebackBurst().PartOfEach(len(run.InSameQueue())).Limited
+	if hasLongQueue(run) {
+		return run.Workload.LongQueueBurst(run.Host.WritebackAge())
 	}
-	return run.Workload.LongQueueBurst(run.Host.WritebackAge())
+	return run.Workload.WritebackBurst().PartOfEach(run.OnQueue()).Limited
+}
+
+// hasLongQueue reports whether the device of a run is known or assumed not to limit its writeback.
+func hasLongQueue(run *results.Run) bool {
+	return !run.Volume.LimitsWriteback() && (run.Volume.QueueKnown() || run.Assumed.LongQueue)
 }
 
 // IOPSLimitThroughput reports whether the volume's IOPS explain its write throughput: while that was measured, it

@@ -20,8 +20,8 @@ import (
 //   - its inputs in inputsOf in property_test.go, which tests that a worse input never improves the verdict.
 //
 // A rule, such as notDurable, needs a Rule constant in finding.go, a Title and an Evidence. It returns no finding if all
-// is well, and then has no row in reports. Rules also apply to saved runs, which must keep their verdicts. So give
-// results.Run a field that turns a new rule off, and set it in results/migrate.go.
+// is well, and then has no row in reports. Rules also apply to saved runs, so a rule returns no finding either if the run
+// lacks the step that it needs.
 type Check struct {
 	// Name is that of a metric, a Rule or a kind of incident.
 	Name string
@@ -77,7 +77,8 @@ type Kind int
 const (
 	Other    Kind = iota
 	Safety        // the volume may lose synced data
-	Fit           // the workload does not fit the size or the type of the volume
+	Fit           // the workload does not fit the volume or the limits of the server
+	Unknown       // a fact that the run does not show may make it worse
 	Shortage      // the workload needs more than a saturation test of the volume reached
 	Queue         // the workload's requests queue up
 	Pause         // the workload's publishes or gets wait

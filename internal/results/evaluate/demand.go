@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"math"
 	"slices"
 
 	"storebench/internal/profiles/metrics"
@@ -39,7 +40,8 @@ const saturatedUtilization = 0.75
 const saturatedUtilizationWithStalls = 0.5
 
 // DemandOf returns the I/O that the recorded workload needs on a server, or nil if no step measured it.
-func DemandOf(rec *results.Recording) *MeasuredDemand {
+func DemandOf(run *results.Run) *MeasuredDemand {
+	rec := &run.Recording
 	median := func(m metrics.Metric) float64 { return rec.Rounds.Readings(m).Median() }
 	step := rec.StepOf(metrics.DemandProcessIOPS)
 	d := &MeasuredDemand{
@@ -51,7 +53,10 @@ func DemandOf(rec *results.Recording) *MeasuredDemand {
 		LimitedBy:       step.LimitedBy,
 	}
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
-	d.WriteIOPS, d.Source = neededWriteIOPS(rec, d.ReadIOPS, d.Fsyncs)
+	d.WriteIOPS, d.Source = neededWriteIOPS(run, d.ReadIOPS, d.Fsyncs)
+	if keptUpWithFsyncs(run) {
+		d.WriteIOPS = min(d.WriteIOPS, mostWriteIOPSDelivered(rec, d.Fraction))
+	}
 	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted
 		return nil
 	}
@@ -64,7 +69,8 @@ func DemandOf(rec *results.Recording) *MeasuredDemand {
 // A run counts writes in two places. The count of the device is the more exact one, but it is too low if consumers had
 // to wait, because they then merge several writes of their state into one. The count of what the stores requested does
 // not have that fault. It is an upper bound, because it includes a journal commit for every fsync.
-func neededWriteIOPS(rec *results.Recording, readIOPS, fsyncs float64) (float64, metrics.Metric) {
+func neededWriteIOPS(run *results.Run, readIOPS, fsyncs float64) (float64, metrics.Metric) {
+	rec := &run.Recording
 	onDevice := rec.Rounds.Readings(metrics.DemandDeviceIOPS).Median()
 	requests := rec.Rounds.Readings(metrics.DemandProcessIOPS)
 	requested := requests.Median()
@@ -73,7 +79,7 @@ func neededWriteIOPS(rec *results.Recording, readIOPS, fsyncs float64) (float64,
 	}
 
 	waitedForVolume := saturates(rec, onDevice+readIOPS) || fellBehind(rec)
-	if waitedForVolume && requested > onDevice {
+	if waitedForVolume && requested > onDevice && !keptUpWithFsyncs(run) {
 		return requested, metrics.DemandProcessIOPS
 	}
 
@@ -85,6 +91,22 @@ func neededWriteIOPS(rec *results.Recording, readIOPS, fsyncs float64) (float64,
 		return withoutCommits, metrics.DemandProcessIOPS
 	}
 	return onDevice, metrics.DemandDeviceIOPS
+}
+
+// keptUpWithFsyncs reports whether a workload has kept up although its messages wait for fsyncs. Those share journal
+// commits as the volume gets busy, so such a workload needed no more IOPS than it got.
+func keptUpWithFsyncs(run *results.Run) bool {
+	return run.Workload.WaitsForFsync() && !fellBehind(&run.Recording)
+}
+
+// mostWriteIOPSDelivered returns the most write IOPS that a workload can have got from the volume. fraction is the part
+// of the workload that ran.
+func mostWriteIOPSDelivered(rec *results.Recording, fraction float64) float64 {
+	capacity := CapacityOf(rec, metrics.WriteIOPS)
+	if !capacity.measured() {
+		return math.Inf(1)
+	}
+	return max(capacity.Value, fraction*rec.Rounds.Readings(metrics.DemandDeviceIOPS).Median())
 }
 
 // saturates reports whether iops, which the device completed under the workload, is near the volume's

@@ -8,8 +8,10 @@
 //     becomes a pass, and no sample is discarded.
 //  3. A certain failure ends the run early, and an undecided threshold may get more rounds (progress.go).
 //
-// The verdict is the worst finding, and at best Incomplete
-// without the evidence that its promise needs (evidence.go).
+// Knowing less never improves a verdict. A threshold on a rate must hold at the low end of its measure.SustainedRate, and a
+// fact that the run does not show counts with its worst case (unknown.go).
+//
+// The verdict is the worst finding, and at best Incomplete without the evidence that its promise needs (evidence.go).
 package evaluate
 
 import (
@@ -36,13 +38,14 @@ type Verdict struct {
 // Run returns the verdict of a run. If that has several volumes, the findings are those of its WorstVolume.
 func Run(run *results.Run) Verdict {
 	run = WorstVolume(run)
-	v := Verdict{Findings: Incidents(run, run.Incidents), Durability: run.Volume.Durability.State}
+	v := Verdict{Durability: run.Volume.Durability.State}
 	if !run.ChecksCluster() && !run.Host.Qualifies() { // the checks assume measurements that this system cannot make
-		v.Findings = append(v.Findings, Finding{Rule: RulePlatform, Outcome: Inconclusive})
+		v.Findings = append(Incidents(run, run.Incidents), Finding{Rule: RulePlatform, Outcome: Inconclusive})
 		v.Status = v.MeasuredStatus()
 		return v
 	}
-	v.Findings = applyRules(run, append(v.Findings, applyThresholds(run)...))
+	v.Findings = knownFindings(run)
+	v.Findings = append(v.Findings, judgeUnknowns(run, v.Findings)...)
 	blameThinPool(run.Volume, v.Findings)
 
 	if v.Has(RuleNoopSync) && !v.Durability.AtRisk() {
@@ -52,7 +55,7 @@ func Run(run *results.Run) Verdict {
 
 	// What was measured before or during a hang is not the volume's capacity, and no load is safe from wrong data.
 	if !run.HasIncident(results.Stalled, results.Corruption) {
-		v.Demand = DemandOf(&run.Recording)
+		v.Demand = DemandOf(run)
 	}
 
 	withholdWarmup(v.Findings)
@@ -64,18 +67,25 @@ func Run(run *results.Run) Verdict {
 	return v
 }
 
+// knownFindings returns the findings on what a run shows or assumes.
+func knownFindings(run *results.Run) []Finding {
+	return applyRules(run, append(Incidents(run, run.Incidents), applyThresholds(run)...))
+}
+
 // MeasuredStatus returns the status of the worst finding. It ignores Missing, so it promises nothing.
-func (v Verdict) MeasuredStatus() results.Status {
+func (v Verdict) MeasuredStatus() results.Status { return worstStatus(v.Findings) }
+
+func worstStatus(findings []Finding) results.Status {
 	status := results.Pass
-	for _, f := range v.Findings {
+	for _, f := range findings {
 		status = max(status, f.Outcome.Status())
 	}
 	return status
 }
 
-// Has reports whether a rule has a finding.
+// Has reports whether a rule has a problem.
 func (v Verdict) Has(rule Rule) bool {
-	return slices.ContainsFunc(v.Findings, func(f Finding) bool { return f.Rule == rule })
+	return slices.ContainsFunc(v.Findings, func(f Finding) bool { return f.Rule == rule && f.IsProblem() })
 }
 
 // With returns the findings that have one of the outcomes.

@@ -67,9 +67,18 @@ func neededAndMeasured(run *results.Run, f Finding) string {
 }
 
 func writebackEvidence(run *results.Run, f Finding) string {
+	return fmt.Sprintf("%s, which takes %s, since %s %s%s", describeBurst(run), units.FormatElapsed(*f.Value),
+		hasOrSustains(run, f), formatThroughput(WritebackBurst(run) / *f.Value), becauseOfIOPS(run, f))
+}
+
+// describeBurst gives the size of a burst of writeback, and names the setting of the kernel that has enlarged it.
+func describeBurst(run *results.Run) string {
 	burst := WritebackBurst(run)
-	return fmt.Sprintf("Linux writes up to %s at once, which takes %s, since %s %s%s", formatBytes(burst),
-		units.FormatElapsed(*f.Value), hasOrSustains(run, f), formatThroughput(burst / *f.Value), becauseOfIOPS(run, f))
+	text := "Linux writes up to " + formatBytes(burst) + " at once"
+	if burst > run.Workload.WritebackBurst().Unlimited {
+		text += " with this raised vm.dirty_expire_centisecs"
+	}
+	return text
 }
 
 // hasOrSustains returns the words that introduce the capacity behind a finding.
@@ -235,19 +244,24 @@ func reducedLoadEvidence(run *results.Run, f Finding) string {
 	return fmt.Sprintf("Only %.2g%% of it ran, limited by %s. %s", 100*(*f.Value), limit, reducedLoadReasons[f.Reason])
 }
 
-func unknownLimits(_ *results.Run, f Finding) string {
-	if f.Reason == UnlistedInstance {
-		return "The verdict depends on the EBS baseline of this instance"
+func instanceEvidence(run *results.Run, _ Finding) string {
+	lowest := run.KnownType().Instance
+	problem := "This machine does not show its type"
+	if run.Host.InstanceType != "" {
+		problem = "storebench has no figures for " + run.Host.InstanceType
 	}
-	return "The verdict depends on the type of this cloud volume"
+	return fmt.Sprintf("%s, and similar ones sustain as little as %s IOPS and %s",
+		problem, formatCount(lowest.IOPS), formatThroughput(lowest.Throughput))
 }
 
-func verdictsByType(run *results.Run, f Finding) string {
-	if f.Reason == UnlistedInstance {
-		lowest := run.VolumeType.Instance
-		return fmt.Sprintf("storebench has no figures for %s, and similar instances sustain as little as %s IOPS and %s",
-			run.Host.InstanceType, formatCount(lowest.IOPS), formatThroughput(lowest.Throughput))
-	}
+func queueEvidence(run *results.Run, _ Finding) string {
+	assumed := *run
+	assumed.Assumed.LongQueue = true
+	return "With a long queue, " + describeBurst(&assumed) + ", and the volume has " +
+		formatThroughput(SustainedCapacityOf(run, metrics.WriteThroughput).Value)
+}
+
+func typesEvidence(_ *results.Run, f Finding) string {
 	var answers []string
 	for _, same := range results.GroupBy(f.Types, func(t TypeVerdict) results.Status { return t.Status }) {
 		var names []string
@@ -274,7 +288,7 @@ func incidentEvidence(run *results.Run, f Finding) string {
 // stallTimes lists the clock times at which the first I/O stalls of a run began.
 func stallTimes(run *results.Run) (times []string) {
 	const maxListed = 6
-	stalls := run.Rounds.Readings(metrics.IOStall).Stalls()
+	stalls := StallsOf(&run.Recording)
 	slices.SortFunc(stalls, func(a, b measure.StallPeriod) int { return a.Begin.Compare(b.Begin) })
 	for _, s := range stalls[:min(len(stalls), maxListed)] {
 		times = append(times, s.Begin.UTC().Format(time.TimeOnly))

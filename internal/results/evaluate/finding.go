@@ -38,6 +38,8 @@ type Finding struct {
 	Incident *results.Incident `json:"incident,omitempty"` // of RuleIncident
 	Slowdown *Slowdown         `json:"slowdown,omitempty"` // of RuleSlowdown
 	Stalls   *Stalls           `json:"stalls,omitempty"`   // of RuleStalls
+	// WorstCase is set for an unknown fact. It has the further problems that the run may have, the most severe first.
+	WorstCase []Finding `json:"-"`
 	// Types is set for RuleBurstCredits. It has each type that the volume may have, the worst verdict first.
 	Types []TypeVerdict `json:"types,omitempty"`
 	// Storage is set for RuleStorageLimit.
@@ -102,11 +104,18 @@ const (
 	RuleSpace        Rule = "free-space"
 	RuleStorageLimit Rule = "storage-limit"
 	RuleFullLoad     Rule = "full-load"
-	RuleBurstCredits Rule = "burst-credits"
 	RuleRegression   Rule = "regression"
 	RulePlatform     Rule = "platform"
 	// RuleRecommended requires a plan to find a load that the volume sustains.
 	RuleRecommended Rule = "load-recommended"
+)
+
+// The rules on facts that a run may not show; see unknown.go.
+const (
+	RuleBurstCredits Rule = "burst-credits" // the type of the volume
+	RuleInstance     Rule = "instance-type"
+	RuleBackend      Rule = "shared-backend"
+	RuleQueue        Rule = "device-queue"
 )
 
 // Outcome is the result of a finding.
@@ -141,13 +150,10 @@ func (o Outcome) Status() results.Status {
 // Reason explains the outcome of a finding if the comparison of its value alone does not.
 type Reason string
 
-// UnlistedInstance is the reason of RuleBurstCredits if the baseline of the EC2 instance is unknown.
-const UnlistedInstance Reason = "unlisted-instance"
-
 // The reasons of a threshold.
 const (
-	RateDropped      Reason = "rate-dropped"      // the last rounds count: they were far below the earlier ones, Bound
-	StillFalling     Reason = "still-falling"     // the capacity had not settled
+	RateUncertain    Reason = "rate-uncertain"    // at the other end of the volume's rates, the value is Bound
+	RateUnsettled    Reason = "rate-unsettled"    // the volume may sustain any lower rate
 	LimitedByType    Reason = "limited-by-type"   // the capacity is what the volume's type sustains
 	TooFewSamples    Reason = "too-few-samples"   // for a percentile
 	Unfinished       Reason = "unfinished"        // operations timed out before they reached the threshold
@@ -158,14 +164,11 @@ const (
 	Hung             Reason = "hung"              // the canary did not record the write that hung
 	NoDemand         Reason = "no-demand"         // the metric is a utilization, and the workload did not run
 	Saturated        Reason = "saturated"         // the metric is the warm-up, and requests queue even after it
-	UnknownQueue     Reason = "unknown-queue"     // the wait behind writeback is too long only if the device's queue is long
+	OwnSaturation    Reason = "own-saturation"    // the volume stalled only while storebench saturated it
 )
 
-// The reasons of a need of all servers that would fail the tested volume.
-const (
-	PooledBackend Reason = "pooled-backend" // the other servers probably share its backend
-	HiddenBackend Reason = "hidden-backend" // the verdict assumes that they do not
-)
+// HiddenBackend is the reason of RuleBackend if the verdict assumes that the other servers do not share the backend.
+const HiddenBackend Reason = "hidden-backend"
 
 // The reasons of RuleFullLoad: why a part of the workload does not show how the whole would do.
 const (
@@ -238,7 +241,7 @@ func (f Finding) AboutColdStart() bool { return f.Check().Kind == Restart }
 // DependsOnLoad reports whether another workload can change a finding of the run. Any other warning, such as
 // about the fsync latency of the idle volume, does not limit the load that a plan recommends.
 func DependsOnLoad(run *results.Run, f Finding) bool {
-	if f.Check().Kind == Fit {
+	if f.Check().Kind == Fit || f.Check().Kind == Unknown {
 		return true
 	}
 	if f.Metric() == metrics.FsyncSlowdown { // it leaves out what the workload causes

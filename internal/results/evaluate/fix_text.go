@@ -156,16 +156,18 @@ func runWholeLoad(run *results.Run, _ Finding) string {
 
 // nameVolumeType advises a flag of the check first, because an init container leaves no result file to report on.
 func nameVolumeType(_ *results.Run, f Finding) string {
-	if f.Reason == UnlistedInstance {
-		return "compare the baselines of the instance and the volume with the requirements that plan prints for this workload. " +
-			"If both suffice, add `--volume-type " + results.OtherVolumeType + "` to the check"
-	}
 	var names []string
 	for _, t := range f.Types {
 		names = append(names, t.Name)
 	}
 	return fmt.Sprintf("add `--volume-type TYPE` to the check, or to the report of its saved run, where TYPE is %s or %s",
 		strings.Join(names, ", "), results.OtherVolumeType)
+}
+
+func nameInstanceType(*results.Run, Finding) string {
+	return "add `--instance-type TYPE` to the check, or to the report of its saved run. If storebench has no figures for that " +
+		"type, compare its limits with the requirements that plan prints, and if they suffice, add `--volume-type " +
+		results.OtherVolumeType + "`"
 }
 
 // The startup probe of the NATS Helm chart.

@@ -1,6 +1,7 @@
 package evaluate
 
-// A disk shows its vendor, but not its type. This file rules out only the types that the measurements contradict.
+// A disk shows its vendor, but not its type. This file rules out only the types that are too slow for the measurements.
+// A slow measurement rules out nothing, because it would then improve the verdict.
 
 import (
 	"slices"
@@ -8,16 +9,9 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
+	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 	"storebench/internal/results/volumetype"
-)
-
-const (
-	// savedSeconds is how much of its peak rate a disk may save up while it is idle, and then spend at once. Vendors do
-	// not publish that.
-	savedSeconds = 2
-	// farBelow is the factor by which a disk must fall short of a type's burst IOPS to rule that type out.
-	farBelow = 4
 )
 
 // possibleTypes returns the cloud volume types that fit the disks and the measurements of a run, sorted by name.
@@ -38,21 +32,12 @@ func possibleTypes(run *results.Run) (possible []volumetype.Type) {
 // boundsOf returns what the writes of a run show about one of its disks. Reads do not count, because any host may cache
 // them.
 func boundsOf(run *results.Run, disks system.Disks) (b volumetype.Bounds) {
-	iops := CapacityOf(&run.Recording, metrics.WriteIOPS)
-	throughput := CapacityOf(&run.Recording, metrics.WriteThroughput)
-	mayCacheWrites := disks.Vendor == system.Azure // its host then explains any rate
-	if !mayCacheWrites {
-		count := float64(len(disks.Sizes))
-		b.MinIOPS = withoutSavedCredit(iops) / count
-		b.MinThroughput = withoutSavedCredit(throughput) / count
+	if disks.Vendor == system.Azure { // its host may cache writes too, and so explains any rate
+		return b
 	}
-	var highest float64
-	for _, r := range iops.Readings {
-		highest = max(highest, *r.Value)
-	}
-	if !iops.AtLeast && !mayLimitIOPS(run, highest) {
-		b.MaxIOPS = farBelow * highest
-	}
+	count := float64(len(disks.Sizes))
+	b.MinIOPS = withoutSavedCredit(CapacityOf(&run.Recording, metrics.WriteIOPS)) / count
+	b.MinThroughput = withoutSavedCredit(CapacityOf(&run.Recording, metrics.WriteThroughput)) / count
 	return b
 }
 
@@ -61,17 +46,10 @@ func withoutSavedCredit(c Capacity) float64 {
 	lowest := c.Value
 	for _, r := range c.Readings {
 		seconds := r.Elapsed
-		if hasSettling(r) {
-			seconds = r.Settling.Seconds
+		if r.Saturation != nil {
+			seconds = r.Saturation.Seconds
 		}
-		lowest = min(lowest, c.Value*seconds/(seconds+savedSeconds))
+		lowest = min(lowest, measure.WithoutSavedCredit(c.Value, seconds))
 	}
 	return lowest
-}
-
-// mayLimitIOPS reports whether the run's cgroup or its instance, rather than its disks, may have held it to some IOPS.
-func mayLimitIOPS(run *results.Run, iops float64) bool {
-	hasCgroupLimit := slices.ContainsFunc(run.Volume.Devices(), func(name string) bool { return run.Host.Limits.IOLimitOn(name) != nil })
-	instance := run.KnownType().Instance
-	return hasCgroupLimit || instance != nil && instance.IOPS < farBelow*iops
 }

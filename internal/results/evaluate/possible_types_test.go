@@ -81,9 +81,6 @@ func TestCloudVolumes(t *testing.T) {
 	ebs := onDisk(ebsModel, 10)
 	savedCredit := edits{ebs, withIOPS(7001), reaching(metrics.WriteThroughput, 230e6)}
 	striped := edits{onArray("software RAID (raid0)", 40, disk("a", ebsModel, 20), disk("b", ebsModel, 20)), withIOPS(6000)}
-	cgroupLimit := func(run *results.Run) {
-		run.Host.Limits = &system.Limits{IO: []system.IOLimit{{Name: "sda", Writes: 600}}}
-	}
 	for name, tt := range map[string]struct {
 		volumeType string
 		edits      edits
@@ -100,10 +97,9 @@ func TestCloudVolumes(t *testing.T) {
 		"RAID 0 of gp2":                 {"gp2", striped, fail},
 		"Xen on EC2":                    {"", edits{xenDisk, onHost(system.EC2, "")}, inconclusive},
 		"Xen elsewhere":                 {"", edits{xenDisk}, pass},
-		"managed-csi of 10 GiB":         {"", edits{onDisk(azureModel, 10), withIOPS(600)}, pass},
-		"managed-csi of 32 GiB":         {"", edits{onDisk(azureModel, 32), withIOPS(600)}, pass},
+		"a slow disk rules out no type": {"", edits{onDisk(azureModel, 32), withIOPS(600)}, inconclusive},
 		"managed-csi, named":            {"standard-ssd", edits{onDisk(azureModel, 32), withIOPS(600)}, pass},
-		"slow because of a cgroup":      {"", edits{onDisk(azureModel, 32), withIOPS(600), cgroupLimit}, inconclusive},
+		"another vendor's type":         {"pd-ssd", edits{ebs}, inconclusive},
 		"the default class of AKS":      {"", edits{onDisk(azureModel, 10), withIOPS(1400), inClass("default")}, pass},
 		"a default class elsewhere":     {"", edits{ebs, inClass("default")}, inconclusive},
 		"a small LV on a P30":           {"premium-ssd", edits{onArray("LVM volume", 20, disk("sdc", azureModel, 1024))}, pass},
@@ -133,7 +129,7 @@ func TestSustainedIOPS(t *testing.T) {
 	twoDisks := []*system.Device{disk("a", ebsModel, 100), disk("b", ebsModel, 200)}
 	oversized := disk("sda", azureModel, 32)
 	oversized.DiskSize += 1 << 20
-	shared := func(run *results.Run) { run.Colocation.SameMachine = 1 }
+	shared := func(run *results.Run) { run.Colocation.SameKernel = 1 }
 	for name, tt := range map[string]struct {
 		volumeType string
 		edits      edits
@@ -148,7 +144,7 @@ func TestSustainedIOPS(t *testing.T) {
 		"a disk from an image":     {"premium-ssd", edits{on(oversized, 32)}, 120},
 		"a t3.medium":              {"gp3", edits{onDisk(ebsModel, 10), onHost(system.EC2, "t3.medium")}, 2000},
 		"an m6i.large":             {"", edits{onDisk(ebsModel, 10), onHost(system.EC2, "m6i.large")}, 3600},
-		"two volumes on one":       {"gp3", edits{onDisk(ebsModel, 10), onHost(system.EC2, "t3.medium"), shared}, 1000},
+		"two pods on one node":     {"gp3", edits{onDisk(ebsModel, 10), onHost(system.EC2, "t3.medium"), shared}, 1000},
 		"an instance with no peak": {"gp3", edits{onDisk(ebsModel, 10), onHost(system.EC2, "m5.8xlarge")}, 9000},
 	} {
 		run := editedCheck(t, tt.volumeType, append(tt.edits, fast)...)

@@ -55,24 +55,46 @@ func UndecidedSteps(run *results.Run) (names []string) {
 			return nil
 		}
 		for _, f := range v.With(Inconclusive, Undecided) {
-			step := one.StepOf(f.Metric())
-			decidable := f.IsThreshold() && worthRepeating(one, step, f)
-			if !decidable && f.Outcome == Inconclusive {
+			steps := stepsToDecide(one, f, v.Missing)
+			// The user can settle an unknown fact later, in the report of the saved run.
+			isFinal := f.Outcome == Inconclusive && f.Check().Kind != Unknown
+			if steps == nil && isFinal && f.Reason != NoSpareCapacity {
 				return nil
 			}
-			if decidable && !slices.Contains(names, step.Name) {
-				names = append(names, step.Name)
-			}
-		}
-		for _, f := range v.With(Passed) {
-			step := one.StepOf(f.Metric())
-			needsLongerRound := mayPassOnSavedCredit(f) && hasRoundsToSpare(one, step) && !v.Missing.InEveryRun()
-			if needsLongerRound && !slices.Contains(names, step.Name) {
-				names = append(names, step.Name)
-			}
+			names = append(names, steps...)
 		}
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// stepsToDecide returns the steps of which another round may decide a finding, or a problem of its worst case.
+func stepsToDecide(run *results.Run, f Finding, missing Missing) (names []string) {
+	for _, problem := range f.WorstCase {
+		names = append(names, stepsToDecide(run, problem, missing)...)
+	}
+	if !f.IsThreshold() {
+		return names
+	}
+	step := run.StepOf(f.Metric())
+	if f.Reason != RateUncertain && f.Reason != RateUnsettled {
+		if f.IsFault() || !worthRepeating(run, step, f) {
+			return nil
+		}
+		return []string{step.Name}
+	}
+	// Only a threshold that decides the exit code is worth the longest saturation.
+	maxRounds := 2
+	if f.Outcome == Inconclusive {
+		maxRounds = 3
+	}
+	if len(f.Readings) > 0 && f.Readings[0].Saturation != nil { // the need of all servers may rest on either step
+		step = run.StepOf(f.Readings[0].Metric)
+	}
+	if missing.InEveryRun() || roundsMeasured(run, step) >= maxRounds {
+		return nil
+	}
+	return []string{step.Name}
 }
 
 // worthRepeating reports whether another round of its step may decide a threshold.
@@ -85,18 +107,10 @@ func worthRepeating(run *results.Run, step results.Step, f Finding) bool {
 		// At the rate so far, the needed samples take secondsSoFar × needed / collected.
 		return secondsSoFar*needed <= maxSamplingSeconds*collected
 	}
-	if f.Reason == StillFalling {
-		return hasRoundsToSpare(run, step)
-	}
 	if worstRoundDecides(f.Threshold) { // more rounds cannot lower a maximum
 		return false
 	}
 	// CPU contention may end, so the short steps, which run without the workload, get up to twice their
 	// rounds.
-	return f.LimitedByCPUs() && !step.UnderLoad() && hasRoundsToSpare(run, step)
-}
-
-// hasRoundsToSpare reports whether a step has had fewer than twice its planned rounds.
-func hasRoundsToSpare(run *results.Run, step results.Step) bool {
-	return roundsMeasured(run, step) < 2*step.Rounds
+	return f.LimitedByCPUs() && !step.UnderLoad() && rounds < 2*step.Rounds
 }

@@ -26,7 +26,7 @@ type RandomReads struct {
 func RandomReadsOf(run *results.Run) *RandomReads {
 	rec := &run.Recording
 	w := run.Workload
-	demand := DemandOf(rec)
+	demand := DemandOf(run)
 	if demand == nil || !w.HasRandomReads() {
 		return nil
 	}
@@ -41,7 +41,8 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 	}
 	for i, g := range w.Streams {
 		readings := rec.Rounds.Readings(metrics.BlockLoad).Of(w.Scope(i))
-		stream := Capacity{Metric: metrics.BlockLoad, Value: readings.Median(), Readings: readings}
+		stream := Capacity{Metric: metrics.BlockLoad, Readings: readings}
+		stream.Value = readings.Median()
 		lacksBlockLoads := g.HasRandomReads() && stream.Value <= 0
 		if lacksBlockLoads {
 			return nil

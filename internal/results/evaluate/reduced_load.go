@@ -117,7 +117,7 @@ const maxUtilization = 0.95
 
 // utilizationOf returns the utilization of the volume by the whole workload, up to maxUtilization, or 0 if that is unknown.
 func utilizationOf(run *results.Run, metric metrics.Metric) float64 {
-	demand := DemandOf(&run.Recording)
+	demand := DemandOf(run)
 	if demand == nil {
 		return 0
 	}

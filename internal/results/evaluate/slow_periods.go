@@ -53,7 +53,7 @@ func (p slowPeriods) fractionAbove(seconds float64) float64 {
 // slowPeriodsOf returns the slow periods of a run, or false if it lacks the fsyncs, the demand or the throughput.
 func slowPeriodsOf(run *results.Run) (p slowPeriods, ok bool) {
 	fsyncs := run.Rounds.Readings(metrics.FsyncUnderLoad)
-	if DemandOf(&run.Recording) == nil || !fairCapacityOf(run, metrics.WriteThroughput).measured() {
+	if DemandOf(run) == nil || !CapacityOf(&run.Recording, metrics.WriteThroughput).measured() {
 		return p, false
 	}
 	var unexplained []float64
@@ -91,8 +91,8 @@ func slowPeriodsOf(run *results.Run) (p slowPeriods, ok bool) {
 // workload's own bytes can have kept fsyncs waiting. If the device does not show when it wrote those, the round is one
 // interval, which also has the messages that were dirty at its start.
 func ownBursts(run *results.Run, round *measure.Round) (interval float64, busySeconds []float64) {
-	writeThroughput := fairCapacityOf(run, metrics.WriteThroughput).Value
-	readThroughput := cmp.Or(fairCapacityOf(run, metrics.ReadThroughput).Value, writeThroughput)
+	writeThroughput := CapacityOf(&run.Recording, metrics.WriteThroughput).Value
+	readThroughput := cmp.Or(CapacityOf(&run.Recording, metrics.ReadThroughput).Value, writeThroughput)
 	rounds := measure.Rounds{*round}
 	writes := rounds.Readings(metrics.DemandWriteThroughput)
 	reads := rounds.Readings(metrics.DemandReadThroughput)
@@ -128,7 +128,7 @@ func hasSeries(readings measure.Readings) bool {
 // for each of its files in each periodic commit of the journal.
 func ownCommitFraction(run *results.Run) float64 {
 	const commitSeconds = 5 // the default of ext4
-	iops := fairCapacityOf(run, metrics.WriteIOPS)
+	iops := CapacityOf(&run.Recording, metrics.WriteIOPS)
 	if !iops.measured() {
 		return 0
 	}
@@ -139,11 +139,11 @@ func ownCommitFraction(run *results.Run) float64 {
 // ownQueueSeconds returns how long an fsync may wait behind the workload's small writes. Each stream and consumer has at
 // most one in flight, and the fraction of them that do is about the fraction of the IOPS that is used.
 func ownQueueSeconds(run *results.Run) float64 {
-	iops := fairCapacityOf(run, metrics.WriteIOPS)
+	iops := CapacityOf(&run.Recording, metrics.WriteIOPS)
 	if !iops.measured() {
 		return 0
 	}
-	used := min(1, DemandOf(&run.Recording).WriteIOPS/iops.Value)
+	used := min(1, DemandOf(run).WriteIOPS/iops.Value)
 	return used * float64(workload.Sum(run.Workload, workload.StreamGroup.AssetsWithFiles)) / iops.Value
 }
 

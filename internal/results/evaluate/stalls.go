@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"slices"
+	"time"
 
 	"github.com/montanaflynn/stats"
 
@@ -19,17 +20,62 @@ type Stalls struct {
 	Period float64 `json:"period_seconds"`
 }
 
+// StallsOf returns the stalls of a volume, the longest first. It leaves out those that storebench may have caused.
+func StallsOf(rec *results.Recording) []measure.StallPeriod {
+	return withoutOwn(rec, rec.Rounds.Readings(metrics.IOStall).Stalls())
+}
+
+// withoutOwn removes the stalls that began during a saturation. That fills the queue and any cache of the device, so a
+// single read or cache flush can take a second.
+func withoutOwn(rec *results.Recording, stalls []measure.StallPeriod) []measure.StallPeriod {
+	return slices.DeleteFunc(stalls, func(s measure.StallPeriod) bool { return isSaturatedAt(rec, s.Begin) })
+}
+
+// isSaturatedAt reports whether a moment lies in a saturation, or in the time that separates one from the rounds of the
+// other steps. A round of a saturation covers only its last window.
+func isSaturatedAt(rec *results.Recording, moment time.Time) bool {
+	var before, after *measure.Round
+	for _, r := range slices.Concat(rec.Rounds, rec.Alone) {
+		isReused := r.Start.Before(rec.Started) // by a trial of a plan
+		switch {
+		case isReused, r.Step == rec.StepOf(metrics.IOStall).Name:
+		case r.Start.After(moment):
+			if after == nil || r.Start.Before(after.Start) {
+				after = &r
+			}
+		case before == nil || r.Start.After(before.Start):
+			before = &r
+		}
+	}
+	saturates := func(r *measure.Round) bool {
+		return r != nil && slices.ContainsFunc(rec.Steps, func(s results.Step) bool { return s.Name == r.Step && s.Saturates() })
+	}
+	isWithinRound := before != nil && moment.Sub(before.Start).Seconds() < before.Elapsed
+	return saturates(before) || !isWithinRound && saturates(after)
+}
+
+// exceededOnlyBySaturation reports whether a threshold on the stalls would pass without those that storebench may have
+// caused.
+func (c *decision) exceededOnlyBySaturation() bool {
+	isVolumes := func(r measure.Reading) bool {
+		stalls := measure.Readings{r}.Stalls()
+		return len(stalls) == 0 || len(withoutOwn(&c.run.Recording, stalls)) > 0
+	}
+	return c.Metric() == metrics.IOStall && !slices.ContainsFunc(c.violating(), isVolumes)
+}
+
 // recurringStalls warns of a volume that stalled more than once. Each stall may be within the threshold, but
 // a short measurement can miss them all, and every stream waits for each stall.
 func recurringStalls(run *results.Run) []Finding {
-	readings := run.Rounds.Readings(metrics.IOStall)
-	periods := readings.Stalls()
+	periods := StallsOf(&run.Recording)
 	if len(periods) < 2 || run.HasIncident(results.Stalled) {
 		return nil
 	}
 	stalls := summarizeStalls(periods)
 
-	stalled := readings.Where(func(r measure.Reading) bool { return r.Latency != nil && len(r.Latency.Stalls) > 0 })
+	stalled := run.Rounds.Readings(metrics.IOStall).Where(func(r measure.Reading) bool {
+		return len(withoutOwn(&run.Recording, measure.Readings{r}.Stalls())) > 0
+	})
 	c := causeCase(run, stalled)
 	c.Seconds = stalls.Length
 	c.Bound = measure.StallSeconds

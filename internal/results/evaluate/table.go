@@ -9,13 +9,15 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict. Profiles have their own versions.
-const Rules = 40
+const Rules = 41
 
 // table has every check. Its rules run in this order.
 var table []Check
 
-// Some rules evaluate a changed copy of their run, and so refer to the table. Go forbids that in an initializer.
-func init() { table = slices.Concat(workloadChecks(), serverChecks(), ruleChecks(), incidentChecks()) }
+// Some entries refer to others, and so to the table. Go forbids that in an initializer.
+func init() {
+	table = slices.Concat(workloadChecks(), serverChecks(), ruleChecks(), unknownChecks(), incidentChecks())
+}
 
 // workloadChecks are the thresholds on what the volume does under the workload, or for one operation.
 func workloadChecks() []Check {
@@ -43,9 +45,9 @@ func workloadChecks() []Check {
 		},
 		{
 			Name: string(metrics.BackendUtilization), derive: backendUtilization,
-			Problem:  say("This volume may share a backend that is too slow for all servers"),
-			Evidence: backendEvidence,
-			Impact:   say("If the servers share it, their writes queue up at the same time, and publishes time out"),
+			Problem:  say(sharedBackendProblem),
+			Evidence: backendUtilizationEvidence,
+			Impact:   say(sharedBackendImpact),
 			Fix:      testTogether,
 		},
 		{
@@ -273,13 +275,6 @@ func ruleChecks() []Check {
 			Fix:      runWholeLoad,
 		},
 		{
-			Name: string(RuleBurstCredits), Title: "volume type", Kind: Fit, rule: burstCredits,
-			Problem:  unknownLimits,
-			Evidence: verdictsByType,
-			Impact:   say("If the volume ran on burst credits, it is overloaded once they are spent"),
-			Fix:      nameVolumeType,
-		},
-		{
 			Name: string(RulePlatform), Title: "operating system",
 			Problem:  say("There is no verdict, because that needs Linux"),
 			Evidence: say("On other systems, storebench measures neither cold reads nor IOPS"),
@@ -290,6 +285,45 @@ func ruleChecks() []Check {
 			Problem:  say("The capacity of this volume is unknown"),
 			Evidence: say("No trial passed, the trials contradict each other, or the search ended early"),
 			Fix:      say("run the plan again while nothing else uses the machine or the volume"),
+		},
+	}
+}
+
+const (
+	sharedBackendProblem = "This volume may share a backend that is too slow for all servers"
+	sharedBackendImpact  = "If the servers share it, their writes queue up at the same time, and publishes time out"
+)
+
+// unknownChecks are about the facts that a run may not show. Each Fix settles its fact.
+func unknownChecks() []Check {
+	return []Check{
+		{
+			Name: string(RuleBurstCredits), Title: "volume type", Kind: Unknown,
+			Problem:  say("The verdict depends on the type of this cloud volume"),
+			Evidence: typesEvidence,
+			Impact:   say("If the volume ran on burst credits, it is overloaded once they are spent"),
+			Fix:      nameVolumeType,
+		},
+		{
+			Name: string(RuleInstance), Title: "instance type", Kind: Unknown,
+			Problem:  say("The verdict depends on the disk limits of this virtual machine"),
+			Evidence: instanceEvidence,
+			Impact:   say("If the machine ran on burst credits, the volume is overloaded once they are spent"),
+			Fix:      nameInstanceType,
+		},
+		{
+			Name: string(RuleBackend), Title: "shared backend", Kind: Unknown,
+			Problem:  say(sharedBackendProblem),
+			Evidence: pooledBackendEvidence,
+			Impact:   say(sharedBackendImpact),
+			Fix:      testTogether,
+		},
+		{
+			Name: string(RuleQueue), Title: "device queue", Kind: Unknown,
+			Problem:  say("The verdict depends on the queue of this volume's device, which is not visible"),
+			Evidence: queueEvidence,
+			Impact:   say("Behind a long queue, publishers pause for seconds whenever Linux writes many files at once"),
+			Fix:      say("run the check where /sys/block shows the volume's device, or use a volume with more throughput"),
 		},
 	}
 }

@@ -72,7 +72,7 @@ func TestEveryRuleHasAnEntry(t *testing.T) {
 		case RulePlatform, RuleRecommended: // Run and capacity.OfPlan add their findings
 			entryOf(t, name)
 		default:
-			if entryOf(t, name).rule == nil {
+			if entry := entryOf(t, name); entry.rule == nil && entry.Kind != Unknown {
 				t.Errorf("%s has no rule function", name)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 
 // applyThresholds evaluates each threshold of the run for each scope of its metric.
 func applyThresholds(run *results.Run) (findings []Finding) {
-	for _, t := range run.Thresholds {
+	for _, t := range thresholdsOf(run) {
 		readings := run.Rounds.Readings(t.Metric)
 		for _, scope := range scopesOf(run, t.Metric, readings) {
 			scopeRate := loadOf(run, t).Only(scope).Rate()
@@ -30,6 +30,24 @@ func applyThresholds(run *results.Run) (findings []Finding) {
 		}
 	}
 	return findings
+}
+
+// thresholdsOf returns the thresholds by which a run is judged. Those are its own, and one on the IOPS if its messages
+// wait for fsyncs. Only the user's threshold on the need of all servers counts, because that need is an unknown fact.
+func thresholdsOf(run *results.Run) []profiles.Threshold {
+	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
+		return t.Metric == metrics.BackendUtilization && !t.Custom
+	})
+	limitsIOPS := func(t profiles.Threshold) bool {
+		return t.Metric == metrics.IOPSUtilization && t.Level == profiles.LevelFail && !t.Op.HigherIsBetter()
+	}
+	measuresIOPS := run.StepOf(metrics.IOPSUtilization).Name != ""
+	if !run.Workload.WaitsForFsync() || !measuresIOPS || slices.ContainsFunc(thresholds, limitsIOPS) {
+		return thresholds
+	}
+	demand := DemandOf(run)
+	exceedsBaseline := demand != nil && demand.WriteIOPS+demand.ReadIOPS >= min(baselinesOf(run, metrics.WriteIOPS))
+	return append(thresholds, profiles.ForSyncedIOPS(exceedsBaseline || run.Assumed.SharedBackend))
 }
 
 // scopesOf returns the stream groups or servers for which a threshold on a metric is evaluated. There is
@@ -98,15 +116,12 @@ func worstRoundDecides(t *profiles.Threshold) bool {
 // evidence, makes a failure inconclusive if the CPUs are its cause, and applies the threshold's level.
 func (c *decision) decide() {
 	c.compare()
-	if c.Metric() == metrics.BackendUtilization && !c.Threshold.Custom {
-		c.applyBackend()
-		c.applyLevel()
-		return
-	}
 	aboutClusterServer := c.run.ChecksCluster() && c.Scope != "" && c.Metric().Is(metrics.PerServer)
 	switch {
 	case c.Outcome == Passed:
 		c.requireEvidence()
+	case c.Outcome == Failed && c.exceededOnlyBySaturation():
+		c.setInconclusive(OwnSaturation)
 	case c.Outcome == Failed:
 		c.Exceeding = c.violating()
 		c.Cause = new(c.findCause())
@@ -189,15 +204,11 @@ func (c *decision) compareValue(value float64) {
 
 // compareRate compares the threshold with the rate that the volume delivers; see Capacity.
 func (c *decision) compareRate() {
-	capacity := capacityOf(&c.run.Recording, c.Metric(), c.Readings, func(r measure.Reading) float64 {
-		rate, _ := results.StatOf(c.Threshold.Stat, r)
-		return rate
-	})
-	if !capacity.measured() {
-		c.Outcome = NotMeasured
-		return
+	rates := slices.Clone(c.Readings)
+	for i := range rates {
+		rates[i].Value = &c.values[i]
 	}
-	capacity = limitedToType(c.run, capacity)
+	capacity := limitedToType(c.run, capacityOf(c.Metric(), rates))
 	// Streams fsync in parallel, so a test cluster that ran only some of the streams reaches a lower rate.
 	testClusterLoad := c.run.StepOf(c.Metric()).Load
 	ranFewerStreams := testClusterLoad != nil && testClusterLoad.StreamCount() < c.run.Workload.StreamCount()
@@ -206,6 +217,7 @@ func (c *decision) compareRate() {
 	}
 	c.compareValue(capacity.Value)
 	c.applyCapacityCaveats(capacity, c.violating())
+	c.requireBothEnds(capacity.Low, capacity.High)
 }
 
 // compareDerived compares the value of a metrics.Derived metric. Such a metric has no readings of its own, so
@@ -220,14 +232,35 @@ func (c *decision) compareDerived() {
 	c.Readings = d.capacity.Readings
 	c.values = slices.Repeat([]float64{d.value}, len(c.Readings))
 	c.compareValue(d.value)
-	for _, use := range d.uses {
-		d.capacity.Unsettled = d.capacity.Unsettled || use.Capacity.Unsettled
-	}
 	c.applyCapacityCaveats(d.capacity, c.Readings)
+	c.requireBothEnds(c.deriveAt(results.LowestRates), c.deriveAt(results.HighestRates))
+}
 
-	dependsOnQueue := d.ifQueueIsShort > 0 && c.Threshold.Passes(d.ifQueueIsShort)
-	if c.Outcome == Failed && dependsOnQueue && !c.run.Volume.QueueKnown() {
-		c.setInconclusive(UnknownQueue)
+// deriveAt returns the value of a metrics.Derived metric at one end of the volume's rates. It is infinite if it takes a rate
+// that has not settled.
+func (c *decision) deriveAt(end results.RateEnd) float64 {
+	assumed := *c.run
+	assumed.Assumed.Rates = end
+	d, ok := c.Check().derive(&assumed)
+	if !ok {
+		return math.Inf(1)
+	}
+	return d.value
+}
+
+// requireBothEnds makes a pass or a failure inconclusive, unless it also holds for the values at the low and the high end of
+// the volume's rates.
+func (c *decision) requireBothEnds(values ...float64) {
+	for _, value := range values {
+		contradicts := c.Outcome == Passed && !c.Threshold.Passes(value) || c.Outcome == Failed && c.Threshold.Passes(value)
+		switch {
+		case !contradicts:
+		case value == 0, !measure.IsFinite(value):
+			c.setInconclusive(RateUnsettled)
+		default:
+			c.setInconclusive(RateUncertain)
+			c.Bound = value
+		}
 	}
 }
 
@@ -239,7 +272,7 @@ func (c *decision) setMissing() {
 	switch {
 	case c.run.StepOf(c.Metric()).Skipped, lacksThroughput, needsDemand && c.run.WorkloadStep().Skipped:
 		c.Outcome = Skipped
-	case needsDemand && DemandOf(&c.run.Recording) == nil:
+	case needsDemand && DemandOf(c.run) == nil:
 		c.Outcome = NotMeasured
 		c.Reason = NoDemand
 	default:
@@ -247,9 +280,8 @@ func (c *decision) setMissing() {
 	}
 }
 
-// applyCapacityCaveats records whether the compared capacity dropped during the run, or is only a lower
-// bound. A rate that is still falling earns no pass. A failure with a lower bound becomes inconclusive, unless the readings
-// behind it show that the volume was the limit.
+// applyCapacityCaveats records whether the compared capacity is that of the volume's type, or is only a lower bound. A
+// failure with a lower bound becomes inconclusive, unless the readings behind it show that the volume was the limit.
 func (c *decision) applyCapacityCaveats(capacity Capacity, exceeding measure.Readings) {
 	switch {
 	case capacity.AtLeast && c.Metric().Is(metrics.Derived):
@@ -259,13 +291,6 @@ func (c *decision) applyCapacityCaveats(capacity Capacity, exceeding measure.Rea
 	}
 	if capacity.LimitedByType {
 		c.Reason = LimitedByType
-	}
-	if capacity.dropped() {
-		c.Reason = RateDropped
-		c.Bound = capacity.DroppedFrom
-	}
-	if c.Outcome == Passed && capacity.Unsettled {
-		c.setInconclusive(StillFalling)
 	}
 	if c.Outcome != Failed || !capacity.AtLeast {
 		return

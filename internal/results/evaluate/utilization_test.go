@@ -57,27 +57,25 @@ func addStalls(run *results.Run, begins ...float64) {
 	runtest.AddStep(run, "canary", rounds...)
 }
 
-// The rounds start every 10 s.
-func TestCapacity(t *testing.T) {
+// The first release measured a rate only in short rounds. These start every 10 s.
+func TestCapacityWithoutSaturation(t *testing.T) {
 	for name, tt := range map[string]struct {
 		rates, stalls []float64
-		want          float64
+		low, value    float64
 	}{
-		"the median":             {[]float64{900, 3000, 1000}, nil, 1000},
-		"most rounds in a stall": {[]float64{3000, 20, 30, 3000, 22}, []float64{9.5, 20.5, 39}, 3000},
-		"all rounds in a stall":  {[]float64{20, 2500, 30}, []float64{0, 10.9, 20}, 2500},
-		"both rounds so far":     {[]float64{20, 30}, []float64{0, 10}, 0},
-		"one slow round":         {[]float64{3000, 3000, 3000, 3000, 22}, nil, 3000},
-		"a credit runs out":      {[]float64{3000, 3000, 3000, 300, 290}, nil, 300},
+		"the median":              {[]float64{900, 3000, 1000}, nil, 1000, 1000},
+		"a stall excuses nothing": {[]float64{3000, 20, 30, 3000, 22}, []float64{9.5, 20.5, 39}, 22, 30},
+		"one slow round":          {[]float64{3000, 22, 3000, 3000, 3000}, nil, 3000, 3000},
+		"a credit runs out":       {[]float64{3000, 3000, 3000, 300, 290}, nil, 290, 3000},
 	} {
 		run, rounds := runtest.Empty(t), runtest.Values(metrics.WriteIOPS, tt.rates...)
 		for i, r := range rounds {
 			rounds[i] = at(10*float64(i), r)
 		}
-		runtest.AddStep(run, "write-iops", rounds...).Rounds = max(3, len(rounds))
+		runtest.AddStep(run, "write-iops", rounds...)
 		addStalls(run, tt.stalls...)
-		if got := evaluate.CapacityOf(&run.Recording, metrics.WriteIOPS).Value; got != tt.want {
-			t.Errorf("%s: %v IOPS, want %v", name, got, tt.want)
+		if got := evaluate.CapacityOf(&run.Recording, metrics.WriteIOPS); got.Low != tt.low || got.Value != tt.value {
+			t.Errorf("%s: %+v, want %v IOPS and at least %v", name, got.SustainedRate, tt.value, tt.low)
 		}
 	}
 }

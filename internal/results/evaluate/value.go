@@ -45,7 +45,7 @@ func ValueInScope(run *results.Run, metric metrics.Metric, scope string) *float6
 	case !isReachedRate(metric):
 		return new(slices.Max(values))
 	}
-	capacity := limitedToType(run, capacityOfValues(&run.Recording, metric, readings))
+	capacity := limitedToType(run, capacityOf(metric, readings))
 	if !capacity.measured() {
 		return nil
 	}
@@ -97,14 +97,12 @@ type derivation struct {
 	capacity Capacity
 	// uses are the terms of a utilization.
 	uses []Use
-	// ifQueueIsShort is the value on a device that limits its queue of writeback, or 0 if the queue has no effect.
-	ifQueueIsShort float64
 }
 
 // utilization returns the function that derives a metrics.Utilization metric.
 func utilization(metric metrics.Metric) func(*results.Run) (derivation, bool) {
 	return func(run *results.Run) (derivation, bool) {
-		demand := DemandOf(&run.Recording)
+		demand := DemandOf(run)
 		if demand == nil {
 			return derivation{}, false
 		}
@@ -121,11 +119,7 @@ func utilization(metric metrics.Metric) func(*results.Run) (derivation, bool) {
 // size of the burst comes from a model.
 func writebackWait(run *results.Run) (derivation, bool) {
 	writes := SustainedCapacityOf(run, metrics.WriteThroughput)
-	return derivation{
-		value:          WritebackBurst(run) / writes.Value,
-		ifQueueIsShort: run.Workload.WritebackBurst().Limited / writes.Value,
-		capacity:       writes,
-	}, writes.measured()
+	return derivation{value: WritebackBurst(run) / writes.Value, capacity: writes}, writes.measured()
 }
 
 // warmupWait derives the longest wait of a get or a KV put while the page cache fills.

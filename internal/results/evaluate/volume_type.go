@@ -9,21 +9,20 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
+	"storebench/internal/results/volumetype"
 )
-
-// SustainedCapacityOf returns the capacity by which a run is judged: the lower of its CapacityOf, and what the type of
-// its volume or its instance sustains.
-func SustainedCapacityOf(run *results.Run, metric metrics.Metric) Capacity {
-	return limitedToType(run, fairCapacityOf(run, metric))
-}
 
 // limitedToType lowers a capacity to what the type of a run's volume, and that of its instance, sustain.
 func limitedToType(run *results.Run, c Capacity) Capacity {
 	limit := min(baselinesOf(run, c.Metric))
-	if c.Value <= limit {
-		return c
+	if c.Value > limit {
+		c.Value = limit
+		c.LimitedByType = true
+		c.AtLeast = false
 	}
-	return Capacity{Metric: c.Metric, Value: limit, LimitedByType: true, Unsettled: c.Unsettled, Readings: c.Readings}
+	c.Low = min(c.Low, limit)
+	c.High = min(c.High, limit)
+	return c
 }
 
 // baselinesOf returns the rates to which the types of the volume and of the instance cap a metric. Each is infinite if
@@ -41,7 +40,7 @@ func baselinesOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance 
 	ofVolume, ofInstance = math.Inf(1), math.Inf(1)
 	t := run.KnownType()
 	if !t.MeasurementsStand {
-		ofVolume = choose(t.IOPS, t.Throughput) / float64(len(run.InSameQueue()))
+		ofVolume = choose(t.IOPS, t.Throughput) / float64(run.OnQueue())
 	}
 	if t.Instance != nil && !t.Instance.Assumed {
 		ofInstance = choose(t.Instance.IOPS, t.Instance.Throughput)
@@ -65,73 +64,44 @@ type TypeVerdict struct {
 	Status results.Status `json:"verdict"`
 }
 
-// burstCredits makes a run inconclusive if it may fail once the burst credits of its volume or its instance are spent,
-// and the limits that would then apply are unknown. If it would only warn, so does this rule. It must be the last rule,
-// because it does not apply to a run that has failed.
-func burstCredits(run *results.Run, findings []Finding) []Finding {
-	hasFailed := Verdict{Findings: findings}.MeasuredStatus() == results.Fail
-	if hasFailed {
+// asEachType returns a copy of run for each type that its volume may have, or nil if the type is known. The name of
+// another vendor's type says nothing about the burst credits of the tested disk.
+func asEachType(run *results.Run) (cases []*results.Run) {
+	name := run.KnownType().Name
+	named, err := volumetype.Find(name)
+	contradictsDisk := err == nil && named.Vendor != run.Disks().Vendor
+	if name != "" && !contradictsDisk {
 		return nil
-	}
-	f := unknownVolumeType(run)
-	ofInstance := unlistedInstance(run)
-	if ofInstance.Outcome.Status() > f.Outcome.Status() {
-		f = ofInstance
-	}
-	if f.Outcome == Passed {
-		return nil
-	}
-	return []Finding{f}
-}
-
-// unknownVolumeType returns the finding on the types that a volume may have. It passes if they do not matter.
-func unknownVolumeType(run *results.Run) Finding {
-	f := Finding{Rule: RuleBurstCredits, Outcome: Passed}
-	if run.KnownType().Name != "" {
-		return f
 	}
 	for _, t := range possibleTypes(run) {
 		typed := *run
 		typed.SetVolumeType(t.Name, 0)
-		typed.VolumeType.Instance = run.KnownType().Instance // as it was saved
-		verdict := Run(&typed)
-		f.Types = append(f.Types, TypeVerdict{*typed.VolumeType, verdict.Status})
-		limits, _ := t.Nearest(run.DiskSize())
-		// A warning that is due to the instance does not depend on the type of the volume.
-		outcome := outcomeWithoutCredits(verdict, func(f Finding) bool { return !LimitedByInstance(&typed, f) })
-		if limits.Bursts() && outcome.Status() > f.Outcome.Status() {
-			f.Outcome = outcome
-		}
+		typed.VolumeType.Instance = run.KnownType().Instance // as it was saved or assumed
+		cases = append(cases, &typed)
 	}
-	slices.SortStableFunc(f.Types, func(a, b TypeVerdict) int { return int(b.Status) - int(a.Status) })
-	return f
+	return cases
 }
 
-// unlistedInstance returns the finding on an instance whose baseline is assumed. It passes if the run does on
-// that baseline, or if the user wants no published limits for the volume.
-func unlistedInstance(run *results.Run) Finding {
-	f := Finding{Rule: RuleBurstCredits, Outcome: Passed, Reason: UnlistedInstance}
+// verdictsByType returns the verdict of a run as each type that its volume may have, the worst first.
+func verdictsByType(run *results.Run) (verdicts []TypeVerdict) {
+	for _, typed := range asEachType(run) {
+		verdicts = append(verdicts, TypeVerdict{typed.KnownType(), Run(typed).Status})
+	}
+	slices.SortStableFunc(verdicts, func(a, b TypeVerdict) int { return cmp.Compare(b.Status, a.Status) })
+	return verdicts
+}
+
+// onSlowestInstance returns a copy of run with the lowest baseline that its instance may have. It returns nil if the
+// baseline is known, or if the user wants no published limits for the volume.
+func onSlowestInstance(run *results.Run) []*results.Run {
 	t := run.KnownType()
 	if t.Instance == nil || !t.Instance.Assumed || t.Name == results.OtherVolumeType {
-		return f
+		return nil
 	}
-	t.Name = cmp.Or(t.Name, results.OtherVolumeType)
-	t.Instance = &results.InstanceBaseline{IOPS: t.Instance.IOPS, Throughput: t.Instance.Throughput}
+	lowest := *t.Instance
+	lowest.Assumed = false
+	t.Instance = &lowest
 	limited := *run
 	limited.VolumeType = &t
-	f.Outcome = outcomeWithoutCredits(Run(&limited), func(f Finding) bool { return LimitedByInstance(&limited, f) })
-	return f
-}
-
-// outcomeWithoutCredits returns the outcome of RuleBurstCredits if v is the verdict on limits that may apply.
-// counts selects the warnings that are due to those limits.
-func outcomeWithoutCredits(v Verdict, counts func(Finding) bool) Outcome {
-	warns := func(f Finding) bool { return f.Outcome == Warned && f.Reason == LimitedByType && counts(f) }
-	switch {
-	case v.Status == results.Fail:
-		return Inconclusive
-	case slices.ContainsFunc(v.Findings, warns):
-		return Undecided
-	}
-	return Passed
+	return []*results.Run{&limited}
 }

@@ -1,7 +1,7 @@
 package evaluate
 
 // In a run on several volumes, each is judged like a single one, by the capacity that it had while all of them were
-// saturated. The worst decides. This file also compares those capacities with the ones that each volume had alone, which
+// saturated. Those rates cover the same time, so they add up. The worst decides. This file also compares those capacities with the ones that each volume had alone, which
 // explains a verdict but never changes it.
 
 import (
@@ -39,24 +39,6 @@ func WorstVolume(run *results.Run) *results.Run {
 		return cmp.Or(cmp.Compare(b.status, a.status), byProblem, cmp.Compare(b.utilization, a.utilization))
 	}
 	return slices.MinFunc(all, worstFirst).run
-}
-
-// fairCapacityOf is CapacityOf, except for directories on one file system. A saturation test splits that unevenly, while
-// a real server also gets what the others leave, so each of them counts with the mean.
-func fairCapacityOf(run *results.Run, metric metrics.Metric) Capacity {
-	own := CapacityOf(&run.Recording, metric)
-	sameQueue := run.InSameQueue()
-	if len(sameQueue) == 1 || !own.measured() {
-		return own
-	}
-	own.Value = 0
-	for _, rec := range sameQueue {
-		c := CapacityOf(rec, metric)
-		own.Value += c.Value / float64(len(sameQueue))
-		own.AtLeast = own.AtLeast || c.AtLeast
-		own.Unsettled = own.Unsettled && c.Unsettled // otherwise another directory has taken a part of its rate
-	}
-	return own
 }
 
 // Sharing is whether volumes share a limit.
@@ -175,7 +157,7 @@ func totalOf(volumes []VolumeCapacity) (total VolumeCapacity) {
 // volumeCapacity returns the capacity of one volume behind a utilization. If the run ended before its workload, the
 // need is that of the model.
 func volumeCapacity(run *results.Run, metric metrics.Metric) (c VolumeCapacity, measured bool) {
-	demand := DemandOf(&run.Recording)
+	demand := DemandOf(run)
 	if demand == nil {
 		modeled := run.Workload.Demand()
 		demand = &MeasuredDemand{
@@ -199,7 +181,7 @@ func volumeCapacity(run *results.Run, metric metrics.Metric) (c VolumeCapacity, 
 	isLowerBound := func(u Use) bool { return u.Capacity.AtLeast }
 	c.Needed, c.Together = Finding{Uses: together}.NeededAndMeasured()
 	_, c.Alone = Finding{Uses: alone}.NeededAndMeasured()
-	c.Alone = max(c.Alone, c.Together) // it has fewer rounds, one of which may have been slow by chance
+	c.Alone = max(c.Alone, c.Together) // it may have been slow by chance
 	c.TogetherAtLeast = slices.ContainsFunc(together, isLowerBound)
 	c.AloneAtLeast = slices.ContainsFunc(alone, isLowerBound)
 	return c, c.Together > 0 && c.Alone > 0
@@ -209,6 +191,6 @@ func volumeCapacity(run *results.Run, metric metrics.Metric) (c VolumeCapacity, 
 func withRoundsAlone(run *results.Run) *results.Run {
 	alone := *run
 	alone.Colocation = results.Colocation{}
-	alone.Rounds = slices.Concat(run.Alone, run.Rounds.Readings(metrics.IOStall).Rounds())
+	alone.Rounds = run.Alone
 	return &alone
 }

@@ -140,7 +140,7 @@ func TestNeedOfAllServers(t *testing.T) {
 		"pooled, with few IOPS": {fewIOPS, rbd, asIs, results.Inconclusive, false},
 		"pooled and fast":       {fastRates, rbd, asIs, results.Pass, false},
 		// Three servers use 118% of these IOPS, which would only warn.
-		"pooled, below failure": {runtest.Rates{IOPS: 1017, Throughput: 300e6}, rbd, asIs, results.Pass, false},
+		"pooled, below failure": {runtest.Rates{IOPS: 1017, Throughput: 300e6}, rbd, asIs, results.Warn, false},
 		"virtual":               {lowThroughput, virtio, asIs, results.Pass, true},
 		"virtual and fast":      {fastRates, virtio, asIs, results.Pass, false},
 		"physical":              {lowThroughput, system.Device{Name: "nvme0n1", Kind: "NVMe"}, asIs, results.Pass, false},
@@ -150,16 +150,13 @@ func TestNeedOfAllServers(t *testing.T) {
 			runtest.Rates{IOPS: 3000, Throughput: 120e6}, rbd, func(run *results.Run) { run.Workload.Streams[0].Replicas = 5 },
 			results.Inconclusive, false,
 		},
-		"saved without the rule": {
-			lowThroughput, rbd, func(run *results.Run) { run.Thresholds = run.Thresholds[:len(run.Thresholds)-1] }, results.Pass, false,
-		},
-		"a looser threshold":   {lowThroughput, rbd, override("backend_utilization<200%"), results.Pass, false},
-		"a stricter threshold": {fastRates, virtio, override("backend_utilization<10%"), results.Fail, false},
+		"pooled, with a type's name": {lowThroughput, rbd, func(run *results.Run) { run.SetVolumeType("gp3", 100<<30) }, results.Inconclusive, false},
+		"a looser threshold":         {lowThroughput, rbd, override("backend_utilization<200%"), results.Pass, false},
+		"a stricter threshold":       {fastRates, virtio, override("backend_utilization<10%"), results.Fail, false},
 	} {
 		run := runtest.Limited(t, tt.rates)
 		run.Volume.Device = tt.device
 		run.Volume.Device.ThrottlesWriteback = true
-		run.Thresholds = append(run.Thresholds, profiles.ForBackend())
 		tt.change(run)
 		if v := Run(run); v.Status != tt.want || v.AssumesSeparateBackends() != tt.assumes {
 			t.Errorf("%s: %s, assumes separate backends: %t; want %s, %t", name, v.Status, v.AssumesSeparateBackends(), tt.want, tt.assumes)
@@ -167,11 +164,11 @@ func TestNeedOfAllServers(t *testing.T) {
 	}
 }
 
-// Directories on one file system are one volume: an uneven split does not count, and one limit covers them all.
+// Directories on one file system share one burst of writeback and the limits of one type, but each has its own rates.
 func TestDirectoriesOnOneFileSystem(t *testing.T) {
 	newRun := func(queue int) *results.Run {
 		var volumes []runtest.Volume
-		for _, throughput := range []float64{22e6, 60e6, 68e6} {
+		for _, throughput := range []float64{40e6, 50e6, 60e6} {
 			volumes = append(volumes, runtest.Volume{
 				Alone: runtest.Rates{IOPS: 9000, Throughput: 150e6}, Together: runtest.Rates{IOPS: 3000, Throughput: throughput},
 			})
@@ -189,7 +186,7 @@ func TestDirectoriesOnOneFileSystem(t *testing.T) {
 	}
 	run := newRun(1)
 	const burst = 200e6
-	if wait := *ValueOf(run.EachVolume()[0], metrics.WritebackWait); Run(run).Status != results.Pass || math.Abs(wait-burst/150e6) > 1e-6 {
+	if wait := *ValueOf(run.EachVolume()[0], metrics.WritebackWait); Run(run).Status != results.Pass || math.Abs(wait-burst/3/40e6) > 1e-6 {
 		t.Errorf("one file system: %s, with a writeback wait of %g s", Run(run).Status, wait)
 	}
 	run.SetVolumeType("gp2", 200<<30) // 600 IOPS, which suffice for one server

@@ -44,16 +44,10 @@ type Measurement struct {
 	Value   *float64      `json:"value,omitempty"`
 	// AtLeast reports that the load generator, not the volume, limited a rate.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Settling is set for a rate that was measured until it had settled, or until the deadline for that.
-	Settling *Settling    `json:"settling,omitempty"`
-	Series   *Series      `json:"series,omitempty"` // the samples from which Value comes, if any
-	Parts    []MemoryPart `json:"parts,omitempty"`  // the components of Value, the largest first
-}
-
-// Settling describes how a rate came to its value. The round of the rate covers only the end of that time.
-type Settling struct {
-	Seconds float64 `json:"seconds"`           // for which the volume was saturated
-	Falling bool    `json:"falling,omitempty"` // the rate was still falling at the deadline
+	// Saturation is set for a rate that was measured until it had settled, or until the deadline for that.
+	Saturation *Saturation  `json:"settling,omitempty"`
+	Series     *Series      `json:"series,omitempty"` // the samples from which Value comes, if any
+	Parts      []MemoryPart `json:"parts,omitempty"`  // the components of Value, the largest first
 }
 
 // Latency returns the measurement of a Histogram metric.

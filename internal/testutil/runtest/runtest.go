@@ -201,6 +201,17 @@ func Values(metric metrics.Metric, values ...float64) (rounds []measure.Round) {
 	return rounds
 }
 
+// Saturated returns the round of a saturation whose windows of one second had the given rates.
+func Saturated(metric metrics.Metric, rates ...float64) measure.Round {
+	s := &measure.Saturation{Seconds: float64(len(rates))}
+	for _, rate := range rates {
+		s.Windows = append(s.Windows, measure.RateWindow{Seconds: 1, Rate: rate})
+	}
+	m := measure.Value(metric, s.Rate())
+	m.Saturation = s
+	return Round(m)
+}
+
 // Repeat returns n copies of r.
 func Repeat(n int, r measure.Round) []measure.Round {
 	return slices.Repeat([]measure.Round{r}, n)

@@ -1,0 +1,176 @@
+package evaluate
+
+// Each run in this file once got exit code 0 that it had not earned, or a warning that storebench had caused.
+
+import (
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/results"
+	"storebench/internal/results/measure"
+	"storebench/internal/results/system"
+	"storebench/internal/testutil/runtest"
+)
+
+func readSaved(t *testing.T, name string) *results.Run {
+	t.Helper()
+	return runtest.Read(t, "../testdata/"+name+".json.zst")
+}
+
+func TestSavedWrongPasses(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		file, volumeType string
+		size             int64
+		want             results.Status
+		problem          string
+	}{
+		{"verdicts/unknown-type", "", 0, inconclusive, "burst-credits"},
+		{"verdicts/unknown-type", "gp2", 0, inconclusive, "full-load"},
+		{"verdicts/unknown-type", "gp3", 0, pass, ""},
+		{"verdicts/lvm-queue", "", 0, fail, "writeback_wait"},
+		{"verdicts/shared-collapse", "", 0, inconclusive, "iops_share"},
+		{"verdicts/stall-hides-fall", "", 0, inconclusive, "iops_share"},
+		{"released/second/throttled-member", "", 0, fail, "iops_share"},
+		{"corpus/sync-always", "gp2", 10 * gib, fail, "iops_share"},
+	} {
+		run := readSaved(t, tt.file)
+		if tt.volumeType != "" {
+			run.SetVolumeType(tt.volumeType, tt.size)
+		}
+		v := Run(run)
+		var problem string
+		if problems := v.Problems(); len(problems) > 0 {
+			problem = problems[0].ID()
+		}
+		if v.Status != tt.want || problem != tt.problem {
+			t.Errorf("%s as %q: %v for %q, want %v for %q", tt.file, tt.volumeType, v.Status, problem, tt.want, tt.problem)
+		}
+	}
+}
+
+// The device completed 907 writes and 2 reads per second, of the 2,379 that the stores requested.
+func TestSyncAlwaysThatKeptUp(t *testing.T) {
+	t.Parallel()
+	run := readSaved(t, "released/second/sync-always-238")
+	if used := *ValueOf(run, metrics.IOPSUtilization); math.Round(100*used) != 91 || Run(run).Status != warn {
+		t.Errorf("%v with %.0f%% of the IOPS used, want a warning with 91%%", Run(run).Status, 100*used)
+	}
+	run.Volume.Device.Kind = "Ceph RBD"
+	if v := Run(run); v.Status != inconclusive || !v.Has(RuleBackend) {
+		t.Errorf("on a pool: %v with %+v", v.Status, v.Problems())
+	}
+}
+
+// The workload used 926 IOPS, and its latencies say nothing about a volume that has fewer.
+func TestSyncAlwaysOnBaseline(t *testing.T) {
+	t.Parallel()
+	for gibibytes, want := range map[int64]results.Status{300: fail, 320: pass} {
+		run := readSaved(t, "corpus/sync-always")
+		run.SetVolumeType("gp2", gibibytes*gib)
+		if got := Run(run).Status; got != want {
+			t.Errorf("on %d IOPS: %v, want %v", 3*gibibytes, got, want)
+		}
+	}
+}
+
+func TestOwnStallsAreNoWarning(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"own-stalls", "pool-fail"} {
+		for _, one := range readSaved(t, "released/second/"+name).EachVolume() {
+			if stalls := StallsOf(&one.Recording); len(stalls) > 0 || Run(one).Has(RuleStalls) {
+				t.Errorf("%s: %s has the stalls %v", name, one.Name, stalls)
+			}
+		}
+	}
+}
+
+// stallAt returns a round of the canary with one stall.
+func stallAt(begin time.Time, length time.Duration) measure.Round {
+	stall := runtest.Record(func(shard *measure.Shard) { shard.Record(length, length) })
+	round := measure.NewRound(begin, length, measure.SystemStats{}, measure.Latency(metrics.IOStall, stall))
+	round.Step = "canary"
+	return round
+}
+
+func TestStallsDuringSaturation(t *testing.T) {
+	t.Parallel()
+	recorded := readSaved(t, "verdicts/unknown-type")
+	recorded.SetVolumeType("gp3", 0)
+	for _, tt := range []struct {
+		during metrics.Metric
+		length time.Duration
+		want   results.Status
+	}{
+		{metrics.Backlog, 600 * ms, warn},
+		{metrics.Backlog, 3 * time.Second, fail},
+		{metrics.WriteIOPS, 600 * ms, pass},
+		{metrics.WriteIOPS, 3 * time.Second, inconclusive},
+	} {
+		run := cloneRun(recorded)
+		start := run.Rounds.Readings(tt.during)[0].Start
+		run.Rounds = append(run.Rounds, stallAt(start, tt.length), stallAt(start.Add(4*time.Second), tt.length))
+		if got := Run(run).Status; got != tt.want {
+			t.Errorf("two stalls of %v during %s: %v, want %v", tt.length, tt.during, got, tt.want)
+		}
+	}
+}
+
+// With 600 s, the messages stay dirty until the periodic sync after 120 s.
+func TestRaisedWritebackAge(t *testing.T) {
+	run := runtest.Empty(t)
+	run.Workload.Streams[0].Replicas = 1
+	run.Workload.Streams[0].Size = 64 << 10
+	burstWith := func(device system.Device, centiseconds int64) float64 {
+		run.Volume.Device = device
+		run.Host.Writeback = map[string]int64{"dirty_expire_centisecs": centiseconds}
+		return WritebackBurst(run)
+	}
+	long := system.Device{Name: "sda", QueueDepth: 128, MaxRequest: 1280 << 10}
+	throttled := system.Device{Name: "sda", ThrottlesWriteback: true}
+	got := []float64{
+		burstWith(long, 60_000) / burstWith(long, 3000),
+		burstWith(long, 500) / burstWith(long, 3000),
+		burstWith(throttled, 60_000) / burstWith(throttled, 3000),
+	}
+	for i := range got {
+		got[i] = math.Round(10*got[i]) / 10
+	}
+	if want := []float64{4, 1, 1}; !slices.Equal(got, want) {
+		t.Errorf("the bursts grow by the factors %v, want %v", got, want)
+	}
+}
+
+func TestGetsFailFromBlockWritesOf2s(t *testing.T) {
+	t.Parallel()
+	for getRate, want := range map[float64]results.Status{1: fail, 0: warn} {
+		run := readSaved(t, "corpus/random-reads")
+		run.Workload.Streams[0].GetRate = getRate
+		run.Thresholds = slices.DeleteFunc(profiles.ForVolume(run.Workload), func(t profiles.Threshold) bool {
+			return t.Metric != metrics.BlockWrite
+		})
+		longest := run.Rounds.Readings(metrics.BlockWrite).Merged().Max()
+		if got := Run(worsened(run, metrics.BlockWrite, 2.2/longest)).MeasuredStatus(); got != want {
+			t.Errorf("%v gets per second with a block write of 2.2 s: %v, want %v", getRate, got, want)
+		}
+	}
+}
+
+// Alone, either an instance of 30 MB/s or a long queue would pass.
+func TestUnknownFactsThatHarmTogether(t *testing.T) {
+	run := burstingRun(t, ebsModel, 500*gib, 16_000)
+	run.Volume.Device.ThrottlesWriteback = false
+	run.Host.Writeback = map[string]int64{"dirty_expire_centisecs": 60_000}
+	run.VolumeType = &results.VolumeType{Name: "gp3", Instance: &results.InstanceBaseline{IOPS: 3000, Throughput: 30e6, Assumed: true}}
+	if v := Run(run); v.Status != inconclusive || !v.Has(RuleInstance) || !v.Has(RuleQueue) {
+		t.Errorf("%v with %+v", v.Status, v.Problems())
+	}
+	run.Volume.Device.ThrottlesWriteback = true
+	if got := Run(run).Status; got != pass {
+		t.Errorf("with a known queue: %v", got)
+	}
+}
