@@ -70,6 +70,8 @@ type Run struct {
 	VolumeType *VolumeType `json:"volume_type,omitempty"`
 	// GivenVolumeSize is the user's size of the volume in bytes, or 0; see VolumeSize.
 	GivenVolumeSize int64 `json:"given_volume_size_bytes,omitempty"`
+	// GivenInstanceType is the user's name of a volumetype.Instance, OtherInstanceType, or "". It applies to each volume.
+	GivenInstanceType string `json:"given_instance_type,omitempty"`
 	// StoppedEarly reports that rounds were left out, because a failure was already certain.
 	StoppedEarly bool            `json:"stopped_early,omitempty"`
 	Cluster      *RunningCluster `json:"cluster,omitempty"` // set if the run checks a running cluster

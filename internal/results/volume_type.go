@@ -22,28 +22,33 @@ type VolumeType struct {
 	Throughput float64 `json:"throughput,omitempty"`
 	// MeasurementsStand reports that those limits do not cap the measurements, because the type has no burst credits.
 	MeasurementsStand bool `json:"measurements_stand,omitempty"`
-	// Instance is set for an EBS volume on an instance that may have burst credits of its own.
+	// Instance is set if the limits of a cloud instance apply, and the measurements may not show them.
 	Instance *InstanceBaseline `json:"instance,omitempty"`
 }
 
-// InstanceBaseline is what an EC2 instance sustains without burst credits. The volumes of a run on one instance get equal
-// parts of it.
-type InstanceBaseline struct {
-	IOPS       float64 `json:"iops"`
-	Throughput float64 `json:"throughput"`
-	// Assumed reports that the instance type is not listed, so that these are the lowest limits of similar types.
-	Assumed bool `json:"assumed,omitempty"`
+// KnownType returns what is known about the type of the run's volume, which may be nothing. Of a saved instance, only
+// the limits of a known type are kept. Any other follows from what the run has recorded, by today's table.
+func (run *Run) KnownType() VolumeType {
+	t := run.savedType()
+	if t.Instance == nil || t.Instance.Assumed {
+		t.Instance = run.instanceBaseline()
+		return t
+	}
+	instance := *t.Instance
+	instance.Name = cmp.Or(instance.Name, run.Host.InstanceType) // earlier releases saved no name
+	t.Instance = &instance
+	return t
 }
 
-// KnownType returns what is known about the type of the run's volume, which may be nothing.
-func (run *Run) KnownType() VolumeType { return *cmp.Or(run.VolumeType, &VolumeType{}) }
+func (run *Run) savedType() VolumeType { return *cmp.Or(run.VolumeType, &VolumeType{}) }
 
 // SetVolumeType sets the type of the run's volume, and its size in bytes. An empty name and a size of 0 keep what the
 // run has.
 func (run *Run) SetVolumeType(name string, size int64) {
-	name = cmp.Or(name, run.KnownType().Name, run.typeOfDefaultClass())
+	name = cmp.Or(name, run.savedType().Name, run.typeOfDefaultClass())
 	run.GivenVolumeSize = cmp.Or(size, run.GivenVolumeSize)
-	run.VolumeType = &VolumeType{Name: name, Instance: run.instanceBaseline()}
+	run.VolumeType = &VolumeType{Name: name}
+	run.VolumeType.Instance = run.instanceBaseline() // it depends on the name
 	if t, err := volumetype.Find(run.VolumeType.Name); err == nil {
 		disks := run.Disks()
 		limits, _ := t.Nearest(run.DiskSize())
@@ -68,19 +73,6 @@ func (run *Run) typeOfDefaultClass() string {
 		return "standard-ssd"
 	}
 	return ""
-}
-
-// instanceBaseline returns VolumeType.Instance.
-func (run *Run) instanceBaseline() *InstanceBaseline {
-	if run.Host.InstanceType == "" || run.Disks().Vendor != system.AWS {
-		return nil
-	}
-	instance, listed := volumetype.FindInstance(run.Host.InstanceType)
-	if !instance.Bursts {
-		return nil
-	}
-	volumes := float64(run.Colocation.OnKernel())
-	return &InstanceBaseline{IOPS: instance.IOPS / volumes, Throughput: instance.Throughput / volumes, Assumed: !listed}
 }
 
 // Disks returns the disks of the tested volume.

@@ -1,5 +1,5 @@
 // Package volumetype holds the published IOPS, throughput and burst credits of cloud volume types, by
-// size. The values and their sources are in types.yaml. Those of EC2 instance types are in instances.csv.
+// size. The values and their sources are in types.yaml. Those of instance types are in instances.csv.
 package volumetype
 
 import (
