@@ -20,6 +20,11 @@ inputs:
       The cloud volume type, such as gp3, or other. On AWS and Azure, a check without it is inconclusive if the volume may
       rely on burst credits
     default: ""
+  instance-type:
+    description: >-
+      The runner's instance type, such as Standard_D4s_v5, or other. On Azure, a check without it is inconclusive if the
+      machine may rely on burst credits
+    default: ""
   history:
     description: A directory of earlier runs, to compare the run with and to add it to. It is created if it is missing
     default: ""
@@ -104,6 +109,7 @@ runs:
         DIRECTORY: ${{ inputs.directory }}
         PROFILE: ${{ inputs.profile }}
         VOLUME_TYPE: ${{ inputs.volume-type }}
+        INSTANCE_TYPE: ${{ inputs.instance-type }}
         HISTORY: ${{ inputs.history }}
         FAIL_ON_REGRESSION: ${{ inputs.fail-on-regression }}
         FAIL_ON: ${{ inputs.fail-on }}
@@ -113,6 +119,9 @@ runs:
         flags=(--profile "$PROFILE" --fail-on "$FAIL_ON")
         if [ -n "$VOLUME_TYPE" ]; then
           flags+=(--volume-type "$VOLUME_TYPE")
+        fi
+        if [ -n "$INSTANCE_TYPE" ]; then
+          flags+=(--instance-type "$INSTANCE_TYPE")
         fi
         if [ -n "$HISTORY" ]; then
           flags+=(--history "$HISTORY")

@@ -188,7 +188,8 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 // or hold a credential, which must not get into a manifest.
 var podFlags = append(groupFlagNames(),
 	"servers", "server-version", "sync", "cipher", "io-semaphore", "probe", "skip", "concurrency", "duration",
-	"threshold", "fail-fast", "memory-limit", "min-free", "label", "quiet", "verbose", "volume-type", "volume-size")
+	"threshold", "fail-fast", "memory-limit", "min-free", "label", "quiet", "verbose", "volume-type", "volume-size",
+	"instance-type")
 
 // jobStartupMargin is the time that a job gets for container startup and preflight, on top of the
 // check's maximum duration.
@@ -303,6 +304,11 @@ func (f *jobFlags) findVolumeTypes(classes []k8s.StorageClass) (notes []string) 
 
 // jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
 func (f *jobFlags) jobs() ([]manifest.Job, error) {
+	for _, class := range f.Classes {
+		if err := checkSameVendor(f.VolumeTypes[class], f.check.Run.GivenInstanceType); err != nil {
+			return nil, usagef("storage class %s: %w", class, err)
+		}
+	}
 	jobs, err := manifest.Jobs(f.Options)
 	if err != nil {
 		return nil, asUsage(err)

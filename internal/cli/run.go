@@ -170,6 +170,7 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 	}
 	req.VolumeType = f.volumeType.name
 	req.VolumeSize = int64(f.volumeType.size)
+	req.InstanceType = f.volumeType.instance
 	req.Dir = cmp.Or(dir, f.extras.conf.StoreDir)
 	if req.Dir == "" {
 		reason := cmp.Or(f.extras.conf.StoreDirUnknown, "--nats-config has no store_dir")

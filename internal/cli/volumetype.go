@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -12,10 +13,11 @@ import (
 	"storebench/internal/text/units"
 )
 
-// volumeTypeFlags name the cloud volume type and the size by which a volume is judged.
+// volumeTypeFlags name the cloud volume type, the size and the instance type by which a volume is judged.
 type volumeTypeFlags struct {
-	name string
-	size units.Size
+	name     string
+	size     units.Size
+	instance string
 }
 
 func (f *volumeTypeFlags) addTo(cmd *cobra.Command) {
@@ -25,7 +27,11 @@ func (f *volumeTypeFlags) addTo(cmd *cobra.Command) {
 	addFlag(cmd, &f.size, "volume-size", storageSize,
 		"`SIZE` of the real volume, if the tested one only stands in for it. It determines the free space, and the "+
 			"limits of --volume-type (default: the size of the file system)")
-	markRare(cmd, "volume-size")
+	addFlag(cmd, &f.instance, "instance-type", instanceTypeName,
+		"cloud instance `TYPE`, such as m6i.large or D2s_v5\n"+
+			", n2-standard-4, or "+results.OtherInstanceType+". The verdict then counts only the IOPS and throughput that "+
+			"this machine sustains on its network disks without burst credits")
+	markRare(cmd, "volume-size", "instance-type")
 }
 
 // volumeTypeName parses the name of a volumetype.Type, or results.OtherVolumeType.
@@ -40,8 +46,35 @@ func volumeTypeName(text string) (string, error) {
 	return t.Name, nil
 }
 
-// validate returns a usage error if the type is not offered in the size.
+// instanceTypeName parses the name of a volumetype.Instance, or results.OtherInstanceType.
+func instanceTypeName(text string) (string, error) {
+	if strings.EqualFold(text, results.OtherInstanceType) {
+		return results.OtherInstanceType, nil
+	}
+	instance, listed := volumetype.FindInstance(text)
+	if !listed {
+		return "", fmt.Errorf("unknown instance type %q%s; for one that is not listed, name a type with the same or lower "+
+			"disk limits, or use %s if you know that it suffices", text, didYouMean(volumetype.NearestInstance(text)), results.OtherInstanceType)
+	}
+	return instance.Name, nil
+}
+
+// checkSameVendor returns a usage error if the types of a volume and of an instance are from different vendors.
+func checkSameVendor(volumeType, instanceType string) error {
+	t, unknownErr := volumetype.Find(volumeType)
+	instance, listed := volumetype.FindInstance(instanceType)
+	if unknownErr != nil || !listed || t.Vendor == instance.Vendor {
+		return nil
+	}
+	return usagef("%s is a volume type of %s, but %s is an instance type of %s: change --volume-type or --instance-type",
+		t.Name, t.Vendor, instance.Name, instance.Vendor)
+}
+
+// validate returns a usage error if the type is not offered for the instance, or in the size.
 func (f *volumeTypeFlags) validate() error {
+	if err := checkSameVendor(f.name, f.instance); err != nil {
+		return err
+	}
 	t, unknownErr := volumetype.Find(f.name)
 	if hasLimits := unknownErr == nil; !hasLimits || f.size == 0 {
 		return nil
@@ -58,19 +91,27 @@ func (f *volumeTypeFlags) givenVolume() (capacity.GivenVolume, error) {
 		return capacity.GivenVolume{}, usagef("--volume-type needs --volume-size, because --requirements measures no volume")
 	}
 	t, _ := volumetype.Find(f.name) // the zero value without a type, or for results.OtherVolumeType
-	return capacity.GivenVolume{Type: t, Size: f.size}, f.validate()
+	volume := capacity.GivenVolume{Type: t, Size: f.size}
+	if instance, listed := volumetype.FindInstance(f.instance); listed {
+		volume.Instance = &instance
+	}
+	return volume, f.validate()
 }
 
-// applyTo sets the type of a saved check, or of the check and the trials of a plan, if a flag was given.
+// applyTo sets the types of a saved check, or of the check and the trials of a plan, if a flag was given.
 func (f *volumeTypeFlags) applyTo(file results.File) error {
 	if *f == (volumeTypeFlags{}) {
 		return nil
 	}
 	if file.Bench != nil || file.Check != nil && file.Check.ChecksCluster() {
-		return usagef("--volume-type and --volume-size apply only to the check or the plan of a volume")
+		return usagef("--volume-type, --volume-size and --instance-type apply only to the check or the plan of a volume")
 	}
 	for _, run := range file.Runs() {
+		run.GivenInstanceType = cmp.Or(f.instance, run.GivenInstanceType)
 		run.SetVolumeType(f.name, int64(f.size))
+		if err := checkSameVendor(run.KnownType().Name, run.GivenInstanceType); err != nil { // one may be the saved one
+			return err
+		}
 	}
 	return f.validate()
 }

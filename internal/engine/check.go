@@ -40,6 +40,8 @@ type Request struct {
 	// VolumeType and VolumeSize are the user's, or empty; see results.Run.SetVolumeType.
 	VolumeType string
 	VolumeSize int64
+	// InstanceType is as results.Run.GivenInstanceType.
+	InstanceType string
 	// Runner says where the steps run. The engine sets its time limit and its schedule.
 	runner.Runner
 }
@@ -92,7 +94,7 @@ func Prepare(req Request) (*Prepared, error) {
 	p := req.Profile
 	c := &Prepared{Runner: req.Runner, Run: results.Run{
 		Profile:  results.Profile{Name: p.Name, Version: p.Version, Soak: p.Soak},
-		Workload: p.Workload, Concurrency: req.concurrency(), GivenVolumeSize: req.VolumeSize,
+		Workload: p.Workload, Concurrency: req.concurrency(), GivenVolumeSize: req.VolumeSize, GivenInstanceType: req.InstanceType,
 	}}
 	// An unknown type is set only after measuring. The run then has all that any type needs for its verdict.
 	if req.VolumeType != "" {

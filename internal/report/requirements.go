@@ -296,6 +296,7 @@ func (r Requirements) addAnswer(p *page.Page) {
 	if !r.Unjudged || r.Status == results.Fail { // otherwise the verdict names them
 		p.Answer.Add("Warning", r.describeUnmodeled())
 	}
+	p.Answer.Add("Instance", r.describeInstance())
 	p.Answer.Add("Cloud", r.describeNoVolume())
 	p.Answer.Add("Elections", r.describeElections())
 	p.Brief = append(slices.Clone(p.Answer[1:]), sentenceLines("Assumes", r.mainAssumptions())...)

@@ -4,6 +4,7 @@ package report
 // that the user has chosen.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,8 @@ func (r Requirements) givenVolumeName() string {
 // forecastVolume names the volume that the forecast is about, without an article.
 func (r Requirements) forecastVolume() string {
 	switch first := r.First(); {
+	case r.instanceRunsOut():
+		return r.Instance.Name + " instance"
 	case r.given.Size > 0:
 		return r.givenVolumeName()
 	case first.Name != "":
@@ -52,7 +55,7 @@ func (r Requirements) describeVerdict() (label, text string) {
 		return "RUNS OUT", describeRunOut(f, "The "+r.forecastVolume())
 	}
 
-	name := "This " + r.givenVolumeName()
+	name := "This " + r.forecastVolume()
 	lifetime := describeRunOut(f, name)
 	switch {
 	case r.Unjudged && r.Status != results.Fail:
@@ -72,7 +75,7 @@ func (r Requirements) describeVerdict() (label, text string) {
 func (r Requirements) describeUnknown() string {
 	texts := map[capacity.Resource]string{
 		capacity.Space:        "Streams of unknown size may fill the volume at any time: give their size or their limits",
-		capacity.FsyncLatency: "No fsync latency is published for " + r.given.Type.Name + ", so only a check can measure it",
+		capacity.FsyncLatency: "No fsync latency is published for " + cmp.Or(r.given.Type.Name, "this volume") + ", so only a check can measure it",
 	}
 	var reasons []string
 	for _, resource := range r.Forecast.Unknown {
@@ -97,8 +100,12 @@ func (r Requirements) describeUnmodeled() string {
 func (r Requirements) describeGivenType() string {
 	provisioned, err := volumetype.Find(r.given.Type.Name + "-provisioned")
 	switch {
+	case r.given.Type.Name == "" && r.Instance != nil:
+		return "Only the size and the instance were judged; --volume-type adds the limits of the volume"
 	case r.given.Type.Name == "":
 		return "Only its size was judged; --volume-type adds the IOPS and the throughput"
+	case r.instanceRunsOut():
+		return ""
 	case r.given.Type.Provisioned != nil && !r.runsOutOfRates():
 		return "That assumes that you provision the required performance"
 	case err == nil && r.runsOutOfRates():
@@ -154,7 +161,7 @@ func (r Requirements) overviewPart() page.Part {
 		}
 	}
 	if r.given.HasFixedRates() {
-		add("this "+r.given.Type.Name+" volume has", r.Forecast.Volume)
+		add("this "+r.given.Type.Name+" volume has"+r.onInstance(), r.Forecast.Volume)
 	}
 	if len(p.Rows) == 1 {
 		return page.Part{}

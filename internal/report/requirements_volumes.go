@@ -12,9 +12,46 @@ import (
 	"storebench/internal/results/volumetype"
 )
 
-// describeNoVolume returns why no cloud volume meets the requirements, or "" if one does.
+// describeInstance returns what the user's instance type sustains, and what it lacks. It returns "" without one.
+func (r Requirements) describeInstance() string {
+	instance := r.Instance
+	if instance == nil {
+		return ""
+	}
+	sustains := fmt.Sprintf("%s sustains %s and %s on all its disks together", instance.Name,
+		quantityUnits[volumetype.IOPS].amount(instance.IOPS), quantityUnits[volumetype.Throughput].amount(instance.Throughput))
+	short := instance.Shortfall
+	if short == nil {
+		return sustains + ", which suffices."
+	}
+	return fmt.Sprintf("%s, so no volume reaches the required %s on it. Choose a larger instance type.",
+		sustains, quantityUnits[short.Quantity].amount(short.Required))
+}
+
+// onInstance returns a suffix such as " on t3.medium", or "" without an instance type.
+func (r Requirements) onInstance() string {
+	if r.Instance == nil {
+		return ""
+	}
+	return " on " + r.Instance.Name
+}
+
+// instanceRunsOut reports whether the forecast ends at a limit of the instance, rather than at one of the volume.
+func (r Requirements) instanceRunsOut() bool {
+	f := r.Forecast
+	if r.Instance == nil || f == nil || f.RunsOut == nil {
+		return false
+	}
+	limitsIOPS := f.RunsOut.Resource == capacity.IOPS && f.Volume.IOPS == r.Instance.IOPS
+	limitsThroughput := f.RunsOut.Resource == capacity.Throughput && f.Volume.Throughput == r.Instance.Throughput
+	return limitsIOPS || limitsThroughput
+}
+
+// describeNoVolume returns why no cloud volume meets the requirements. It returns "" if one does, or would on a larger
+// instance.
 func (r Requirements) describeNoVolume() string {
-	if len(r.With(capacity.Recommended)) > 0 {
+	limitedByInstance := slices.ContainsFunc(r.Volumes, func(v capacity.Volume) bool { return v.LimitedByInstance })
+	if len(r.With(capacity.Recommended)) > 0 || limitedByInstance {
 		return ""
 	}
 	lacking := func(quantities ...volumetype.Quantity) []capacity.Volume {
@@ -139,6 +176,9 @@ func describeUnsuitable(v capacity.Volume) string {
 	}
 	u := shortfallUnit(v)
 	offered := "at most " + u.amount(short.Offered)
+	if v.LimitedByInstance {
+		offered += " on this instance"
+	}
 	if volumetype.Quantity(short.Quantity) == volumetype.FsyncLatency {
 		offered = u.amount(short.Offered) + " per fsync"
 	}

@@ -262,6 +262,9 @@ func workloadRuns(t *testing.T) []flagRun {
 		}},
 		{"--volume-type=gp2", write, func(r checkResult) bool { return r.VolumeType.Name == "gp2" }},
 		{"--volume-size=200GiB", write, func(r checkResult) bool { return r.VolumeType.IOPS == 600 }},
+		{"--instance-type=m6i.8xlarge", write, func(r checkResult) bool {
+			return r.GivenInstanceType == "m6i.8xlarge" && r.VolumeType.Instance != nil
+		}},
 		{"--servers=6", write, func(r checkResult) bool {
 			cluster := r.Workload.Cluster
 			return cluster != nil && cluster.Servers == 6 && r.Workload.StreamCount() < cluster.StreamCount()

@@ -102,7 +102,7 @@ func TestTypesWhoseFsyncIsTooSlowAreNotRecommended(t *testing.T) {
 	w.Server.Semaphore = 4
 	for consumers, want := range map[int][]string{100: nil, 700: {"gp2", "gp3-provisioned"}} {
 		w.Streams[0].Consumers[0].Count = consumers
-		recommendation, err := capacity.NewRecommendation(w, thresholdsFor(t, w))
+		recommendation, err := capacity.NewRecommendation(w, thresholdsFor(t, w), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

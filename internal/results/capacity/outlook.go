@@ -56,7 +56,7 @@ type Outlook struct {
 // NewOutlook answers a request. Its error is that of NewRecommendation.
 func NewOutlook(r Request) (Outlook, error) {
 	load := r.loadIn(r.Growth.Months)
-	recommendation, err := NewRecommendation(load, r.Thresholds)
+	recommendation, err := NewRecommendation(load, r.Thresholds, r.Volume.Instance)
 	if err != nil {
 		return Outlook{}, err
 	}

@@ -28,10 +28,19 @@ type Recommendation struct {
 	// ForWarmup is the bytes per second with which the warm-up after a reboot meets its threshold. It is 0 if the
 	// required throughput suffices for that.
 	ForWarmup float64 `json:"throughput_without_warmup_warning,omitempty"`
-	// Volumes has each volume type, by vendor.
+	// Instance is set if the user has named the type of the servers' machines.
+	Instance *InstanceFit `json:"instance,omitempty"`
+	// Volumes has each volume type, by vendor. With an Instance, it has only those of its vendor.
 	Volumes []Volume `json:"volume_types"`
 	// Unmodeled are the user's thresholds that only a measurement can evaluate.
 	Unmodeled []profiles.Threshold `json:"unmodeled_thresholds,omitempty"`
+}
+
+// InstanceFit is what a type of instance sustains on its volumes, and whether that meets the requirements.
+type InstanceFit struct {
+	volumetype.Instance
+	// Shortfall is nil if it does.
+	Shortfall *volumetype.Shortfall `json:"shortfall,omitempty"`
 }
 
 // Volume is the smallest volume of a vendor's type that meets the requirements, by its published limits.
@@ -42,6 +51,8 @@ type Volume struct {
 	Fit    Fit    `json:"fit"`
 	// Shortfall is set if Fit is Insufficient. The fields after ThroughputUnit are then zero.
 	Shortfall *volumetype.Shortfall `json:"shortfall,omitempty"`
+	// LimitedByInstance reports that the type itself would suffice, but has that Shortfall on the Recommendation's Instance.
+	LimitedByInstance bool `json:"limited_by_instance,omitempty"`
 	// ThroughputUnit is the bytes per second in whose multiples the vendor states throughput.
 	ThroughputUnit units.Size `json:"throughput_unit"`
 
@@ -83,17 +94,21 @@ func (o Recommendation) With(fits ...Fit) []Volume {
 }
 
 // First returns the first recommended volume. If there is none, it returns one without a name that has just the
-// required amounts.
+// required amounts, as far as the Instance allows them.
 func (o Recommendation) First() Volume {
 	if recommended := o.With(Recommended); len(recommended) > 0 {
 		return recommended[0]
 	}
-	return Volume{Restart: o.Restart, supply: SupplyOf(o.Amounts())}
+	supply := SupplyOf(o.Amounts())
+	if o.Instance != nil {
+		supply = supply.on(&o.Instance.Instance)
+	}
+	return Volume{Restart: o.Restart, supply: supply}
 }
 
-// NewRecommendation returns the recommendation for w and the thresholds that apply to it. It returns an error if no
-// volume can be shown to meet one of the user's thresholds.
-func NewRecommendation(w workload.Workload, thresholds []profiles.Threshold) (Recommendation, error) {
+// NewRecommendation returns the recommendation for w and the thresholds that apply to it, on an instance that may be nil.
+// It returns an error if no volume can be shown to meet one of the user's thresholds.
+func NewRecommendation(w workload.Workload, thresholds []profiles.Threshold, instance *volumetype.Instance) (Recommendation, error) {
 	s := newSizing(w, thresholds)
 	if err := s.checkStartupGoals(); err != nil {
 		return Recommendation{}, err
@@ -103,6 +118,11 @@ func NewRecommendation(w workload.Workload, thresholds []profiles.Threshold) (Re
 		if err := s.checkUserThresholds(); err != nil {
 			return Recommendation{}, err
 		}
+	}
+	if instance != nil {
+		need := s.requiredIO(recommendation.Requirements)
+		recommendation.Instance = &InstanceFit{Instance: *instance, Shortfall: instance.Limits().Shortfall(need)}
+		recommendation.Volumes = s.attach(recommendation.Volumes, instance, need)
 	}
 	recommendation.Restart = s.restartOn(recommendation.IOPS.Required, recommendation.Throughput.Required)
 	for _, t := range thresholds {
@@ -285,11 +305,31 @@ func (s sizing) volume(t volumetype.Type, required Requirements, size int64) Vol
 	return v
 }
 
-// lacking returns v as a type that is insufficient.
+// attach returns the volumes that an instance can have, each with what it offers there.
+func (s sizing) attach(volumes []Volume, instance *volumetype.Instance, need volumetype.RequiredIO) []Volume {
+	volumes = slices.DeleteFunc(volumes, func(v Volume) bool { return v.Vendor != instance.Vendor })
+	for i, v := range volumes {
+		if v.Fit == Insufficient {
+			continue
+		}
+		v.supply = v.supply.on(instance)
+		limits := v.supply.Limits
+		v.Restart = s.restartOn(limits.Reads.Sustained, limits.Throughput.Sustained)
+		if shortfall := limits.Shortfall(need); shortfall != nil {
+			v = v.lacking(*shortfall)
+			v.LimitedByInstance = true
+		}
+		volumes[i] = v
+	}
+	return volumes
+}
+
+// lacking returns the type of v as one that is insufficient.
 func (v Volume) lacking(s volumetype.Shortfall) Volume {
-	v.Fit = Insufficient
-	v.Shortfall = &s
-	return v
+	return Volume{
+		Name: v.Name, Title: v.Title, Vendor: v.Vendor, ThroughputUnit: v.ThroughputUnit, upgradeOf: v.upgradeOf,
+		Fit: Insufficient, Shortfall: &s,
+	}
 }
 
 // A volume is oversized at more than maxSizeFactor times the size of its vendor's smallest volume. That

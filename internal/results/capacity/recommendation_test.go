@@ -25,7 +25,7 @@ func newRecommendation(t *testing.T, w workload.Workload, custom ...string) (cap
 		}
 		thresholds = profiles.Override(thresholds, w.Rate(), threshold)
 	}
-	return capacity.NewRecommendation(w, thresholds)
+	return capacity.NewRecommendation(w, thresholds, nil)
 }
 
 func mustRecommend(t *testing.T, w workload.Workload, custom ...string) capacity.Recommendation {

@@ -7,7 +7,6 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
-	"storebench/internal/text/units"
 )
 
 // Supply is what a volume offers. It comes from a type and a size, from amounts, or from a run.
@@ -55,25 +54,6 @@ func supplyOfType(t volumetype.Type, limits volumetype.Limits, size int64) Suppl
 		Limits: &limits, Size: float64(size), FsyncLatency: t.FsyncLatency.Seconds(), minFsyncLatency: t.MinFsyncLatency(),
 	}
 }
-
-// GivenVolume is a volume that the user asks about. The zero value is none.
-type GivenVolume struct {
-	// Type is the zero value if only the size is known. It must be offered in that size.
-	Type volumetype.Type
-	Size units.Size
-}
-
-// Supply returns what the volume offers. A provisioned type counts with the most that can be provisioned.
-func (v GivenVolume) Supply() Supply {
-	if v.Type.Name == "" {
-		return Supply{Size: float64(v.Size)}
-	}
-	limits, _ := v.Type.At(int64(v.Size))
-	return supplyOfType(v.Type, limits, int64(v.Size))
-}
-
-// HasFixedRates reports whether the IOPS and the throughput follow from the type and the size.
-func (v GivenVolume) HasFixedRates() bool { return v.Type.Name != "" && v.Type.Provisioned == nil }
 
 func (v Supply) amounts() Amounts {
 	a := Amounts{Size: v.Size, FsyncLatency: v.FsyncLatency}

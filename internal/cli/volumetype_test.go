@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"storebench/internal/results"
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/system"
+	"storebench/internal/testutil/runtest"
+)
+
+// heavyWorkload needs between 125 and 200 MB/s, which a P30 disk has.
+const heavyWorkload = "--rate 10k --size 4KiB --streams 20 --consumers 20 --stream-config max_age=1h"
+
+func TestRequirementsOnAnInstance(t *testing.T) {
+	const p30 = " --volume-type premium-ssd --volume-size 1TiB"
+	for flags, want := range map[string]int{
+		p30:                                          exitPass,
+		p30 + " --instance-type other":               exitPass,
+		p30 + " --instance-type D8s_v5":              exitPass,
+		p30 + " --instance-type M8ms":                exitFail, // 125 MB/s
+		" --instance-type M8ms":                      exitFail,
+		" --instance-type m6i.large":                 exitFail,
+		" --instance-type n2-standard-4":             exitPass,
+		" --volume-size 1TiB --instance-type M8ms":   exitFail,
+		" --volume-size 1TiB --instance-type D8s_v5": exitPass,
+		" --volume-size 1TiB --volume-type gp3-provisioned --instance-type m6i.large": exitFail,
+	} {
+		r, code := planWith(t, heavyWorkload+flags)
+		if code != want {
+			t.Errorf("%s: exit code %d for %.0f MB/s, want %d", flags, code, r.Throughput.Required/1e6, want)
+		}
+		if r.Instance == nil {
+			continue
+		}
+		sufficient := r.With(capacity.Recommended, capacity.Alternative, capacity.Oversized)
+		if (len(sufficient) > 0) != (want == exitPass) {
+			t.Errorf("%s: these volumes suffice: %+v", flags, sufficient)
+		}
+		for _, v := range r.Volumes {
+			if v.Vendor != r.Instance.Vendor {
+				t.Errorf("%s: lists %s", flags, v.Title)
+			}
+		}
+		text, _ := executeRoot(t, strings.Fields("plan --requirements -q "+heavyWorkload+flags)...) // the code was tested above
+		if blamed := strings.Contains(text, r.Instance.Name+" instance"); blamed != (want == exitFail) {
+			t.Errorf("%s: the answer is %s", flags, text)
+		}
+	}
+}
+
+func TestSlowVolumeIsNotBlamedOnItsInstance(t *testing.T) {
+	args := "plan --requirements " + heavyWorkload + " --volume-type gp3 --volume-size 1TiB --instance-type m6i.8xlarge"
+	text, err := executeRoot(t, strings.Fields(args)...)
+	if exitCode(err) != exitFail || !strings.Contains(text, "This gp3 volume") {
+		t.Errorf("%v: %s", err, text)
+	}
+}
+
+func TestInstanceRunsOutWithGrowth(t *testing.T) {
+	r, _ := planWith(t, heavyWorkload+" --growth 10% --instance-type D8s_v5")
+	out := r.Forecast.RunsOut
+	if r.Status != results.Warn || out.Resource != capacity.Throughput {
+		t.Fatalf("%v, and runs out %+v", r.Status, out)
+	}
+	before := r.Forecast.ByMonth[out.Month-1].Throughput
+	after := r.Forecast.ByMonth[out.Month].Throughput
+	if before > 290e6 || after <= 290e6 {
+		t.Errorf("runs out between %.0f and %.0f bytes per second, want at 290 MB/s", before, after)
+	}
+}
+
+// savedOnAzure returns the path of a real check with 3,000 IOPS and 120 MB/s, as if it had run on an Azure disk of 1 TiB.
+func savedOnAzure(t *testing.T, cpus int) string {
+	t.Helper()
+	file := runtest.ReadFile(t, "../results/testdata/released/check.json.zst")
+	run := file.Check
+	run.Saved = nil
+	run.Host.Platform = system.AzureVM
+	run.Host.CPUs = cpus
+	run.Volume.Device = system.Device{
+		Name: "sda", Disk: "sda", Kind: "Hyper-V disk", Model: "Msft Virtual Disk", DiskSize: 1 << 40, ThrottlesWriteback: true,
+	}
+	run.Volume.Below = nil
+	run.Volume.SizeBytes = 1 << 40
+	run.Volume.Durability = system.Durability{State: system.DurabilityAssumed}
+	data, err := file.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tempFile(t, "run.json", string(data))
+}
+
+func TestReportOnAnAzureMachine(t *testing.T) {
+	small := savedOnAzure(t, 2)
+	for _, tt := range []struct {
+		path, flags string
+		want        int
+	}{
+		{small, "", exitInconclusive},
+		{small, "--volume-type premium-ssd", exitInconclusive},
+		{small, "--volume-type premium-ssd --instance-type b2s", exitFail},
+		{small, "--volume-type premium-ssd --instance-type D2s_v5", exitPass},
+		{small, "--volume-type premium-ssd --instance-type other", exitPass},
+		{small, "--volume-type other", exitPass},
+		{savedOnAzure(t, 32), "--volume-type premium-ssd", exitPass},
+	} {
+		out, err := executeRoot(t, append([]string{"report", "-q", tt.path}, strings.Fields(tt.flags)...)...)
+		if code := exitCode(err); code != tt.want {
+			t.Errorf("%q: exit code %d, want %d: %s", tt.flags, code, tt.want, out)
+		}
+	}
+}
+
+func TestInstanceTypeIsSavedAndCanBeChanged(t *testing.T) {
+	path := savedOnAzure(t, 2)
+	for _, step := range []struct {
+		flags string
+		want  int
+	}{
+		{"--volume-type premium-ssd --instance-type B2s", exitFail},
+		{"", exitFail},
+		{"--volume-size 2TiB", exitFail},
+		{"--instance-type other", exitPass},
+		{"", exitPass},
+		{"--instance-type m6i.large", exitUsage}, // the saved volume type is Azure's
+	} {
+		next := filepath.Join(t.TempDir(), "run.json")
+		out, err := executeRoot(t, append([]string{"report", path, "-o", "json=" + next}, strings.Fields(step.flags)...)...)
+		if code := exitCode(err); code != step.want {
+			t.Fatalf("%q: exit code %d, want %d: %v %s", step.flags, code, step.want, err, out)
+		}
+		path = next
+	}
+}
+
+func TestJobsGetTheInstanceType(t *testing.T) {
+	pods := manifestPods(t, "--storage-class", "gp2", "--", "--instance-type", "T3.medium")
+	if got, want := podCheckFlags(t, pods[0]).volumeType, (volumeTypeFlags{name: "gp2", instance: "t3.medium"}); got != want {
+		t.Errorf("the pod has %+v, want %+v", got, want)
+	}
+}
+
+func TestInstanceTypeIsRefused(t *testing.T) {
+	for args, want := range map[string]string{
+		"plan --requirements --instance-type t3.meduim":                                `did you mean "t3.medium"?`,
+		"plan --requirements --instance-type Standard_Z99_v99":                         "or use other",
+		"plan --requirements --instance-type B2s --volume-type gp3 --volume-size 1TiB": "an instance type of Azure",
+		"check . --instance-type B2s --volume-type gp3":                                "an instance type of Azure",
+		"k8s manifests --image a --storage-class gp2 -- --instance-type B2s":           "storage class gp2",
+		"check nats://127.0.0.1:1 --instance-type B2s":                                 "--instance-type",
+	} {
+		_, err := executeRoot(t, strings.Fields(args)...)
+		if exitCode(err) != exitUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want a usage error with %q", args, err, want)
+		}
+	}
+}
