@@ -43,6 +43,7 @@ type files struct {
 	// infos has the streams that are not part of a dump. They are taken to share a server.
 	infos       Server
 	definitions map[definitionID]*stream // the streams of infos that are only defined
+	aliases     instanceAliases          // of the streams of infos
 	consumers   []fileConsumer
 	lists       []*pagedList
 	listsByID   map[listID]*pagedList
@@ -59,6 +60,7 @@ func newFiles() *files {
 	return &files{
 		dumps: cluster{}, infos: Server{Name: "the given streams"}, definitions: map[definitionID]*stream{},
 		listsByID: map[listID]*pagedList{}, skippedFiles: map[string][]string{}, unknownKeys: map[keyID]unknownKey{},
+		aliases: instanceAliases{},
 	}
 }
 
@@ -90,6 +92,7 @@ func (f *files) find(itemize bool) (Found, error) {
 	case len(f.dumps) > 0 && hasSingles:
 		return Found{}, errors.New("give either /jsz dumps, or files of single streams and consumers")
 	case len(f.dumps) > 0:
+		f.dumps.joinRestarts()
 		return f.dumps.find(itemize)
 	case !hasSingles && f.skipped != nil:
 		return Found{}, fmt.Errorf("%w among %s (%s); if those generate the streams, render them: %s",
@@ -380,6 +383,6 @@ func (f *files) addStreamInfo(d document) error {
 		identity = fmt.Sprint(info.Created.UTC().Truncate(time.Minute), info.Cluster.Group)
 	}
 	at := cmp.Or(info.At, info.State.LastTime) // a backup's state has no time of its own
-	f.infos.add(identity, info.Stream, at)
+	f.infos.add(f.aliases.resolve(info.Stream, identity), info.Stream, at)
 	return nil
 }

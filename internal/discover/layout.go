@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"storebench/internal/nats/monitor"
 	"storebench/internal/profiles/workload"
@@ -17,11 +18,30 @@ import (
 
 // size returns the number of servers in the cluster, which may be more than c has sampled.
 func (c cluster) size() int {
-	size := len(c)
+	var midpoints []time.Time // between the samples of each server that has two
 	for _, s := range c {
-		size = max(size, s.peers)
+		if s.lastAt.After(s.firstAt) {
+			midpoints = append(midpoints, halfway(s.firstAt, s.lastAt))
+		}
 	}
-	return size
+	slices.SortFunc(midpoints, time.Time.Compare)
+	var sampled, reported int
+	for _, s := range c {
+		// A member that only the first round has may since have been replaced. If not, the others still count it.
+		onlyInFirstRound := s.peers > 0 && len(midpoints) > 0 && s.lastAt.Before(midpoints[0])
+		if onlyInFirstRound {
+			continue
+		}
+		reported = max(reported, s.peers)
+		// A member that is starting or stopping has no seat, and may be another process of one that has.
+		if len(s.seats()) > 0 {
+			sampled++
+		}
+	}
+	if reported == 0 {
+		return len(c)
+	}
+	return max(sampled, reported)
 }
 
 // merged returns a server with every stream and consumer of c. It has the settings of the server that stores the most.
@@ -39,6 +59,7 @@ func (c cluster) merged() *Server {
 	isPartial := c.size() > len(c)
 	isOneMember := isPartial && len(c) == 1 // it holds all of its streams, and nothing is known of the others
 	names := map[string]int{}
+	byID := map[string][]*stream{}
 	for _, key := range keys {
 		server := c[key]
 		maps.Copy(all.accounts, server.accounts)
@@ -59,23 +80,55 @@ func (c cluster) merged() *Server {
 			if !isOneMember {
 				s.servers = s.knownServers(name, peerName)
 			}
-			id += " " + s.instance(key)
-			all.streams[id] = s.mergedWith(all.streams[id])
+			s.sampledOn = key
+			byID[id] = append(byID[id], &s)
+		}
+	}
+	for id, homonyms := range byID {
+		for instance, replicas := range byInstance(homonyms) {
+			all.streams[id+" "+instance] = replicas.merged()
 		}
 	}
 	return &all
+}
+
+// byInstance divides the replicas of all streams with one name into those streams. It leaves out the ones that were
+// later re-created.
+func byInstance(homonyms []*stream) map[string]replicas {
+	newest := slices.MaxFunc(homonyms, func(a, b *stream) int { return a.Created.Compare(b.Created) })
+	instances := map[string]replicas{}
+	aliases := instanceAliases{}
+	for _, s := range homonyms {
+		instance := s.instance()
+		if newest.replaces(s) && instance != newest.instance() {
+			continue
+		}
+		instance = aliases.resolve(s.Stream, instance)
+		instances[instance] = append(instances[instance], s)
+	}
+	return instances
+}
+
+// instanceAliases recognizes a stream that has gained or lost its Raft group between two samples, because its number of
+// replicas was changed. It keeps its time of creation.
+type instanceAliases map[string]string
+
+// resolve returns the instance under which s was first seen.
+func (a instanceAliases) resolve(s monitor.Stream, instance string) string {
+	if s.Cluster == nil || !isSet(s.Created) {
+		return instance
+	}
+	key := fmt.Sprint(s.Config.Name, " ", s.Created.UnixNano())
+	a[key] = cmp.Or(a[key], instance)
+	return a[key]
 }
 
 // peerName returns the name under which the other servers list s, or "" if s leads no stream. A dump does not have that
 // name, but a server never lists itself among the replicas.
 func (s *Server) peerName() string {
 	for _, stream := range s.sorted() {
-		c := stream.Cluster
-		if c == nil || c.Leader == "" {
-			continue
-		}
-		if !slices.ContainsFunc(c.Replicas, func(r monitor.Replica) bool { return r.Name == c.Leader }) {
-			return c.Leader
+		if stream.leadsGroup() {
+			return stream.Cluster.Leader
 		}
 	}
 	return ""
@@ -85,11 +138,14 @@ func (s *Server) peerName() string {
 // outside a cluster, and own in it. Either is "" if it is unknown.
 func (s *stream) knownServers(standalone, own string) []string {
 	names := slices.Compact(slices.Sorted(slices.Values(peerNames(s.Cluster, standalone))))
-	if s.Cluster != nil && len(names) <= len(s.Cluster.Replicas) { // the view of a follower, which omits itself
+	if !s.isLeader() && s.Cluster.Leader != "" { // a follower omits itself, unless it has no leader
 		names = append(names, own)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" || strings.HasPrefix(name, unknownPeer) })
 }
+
+// unknownPeer begins the name under which a restarted server lists a peer that it has not met yet.
+const unknownPeer = "Server name unknown"
 
 func (s *Server) storedBytes() (bytes uint64) {
 	for _, stream := range s.streams {
@@ -98,8 +154,8 @@ func (s *Server) storedBytes() (bytes uint64) {
 	return bytes
 }
 
-// instance tells apart the streams of one name on unrelated servers. server identifies the one that holds s.
-func (s *stream) instance(server string) string {
+// instance tells apart the streams of one name on unrelated servers.
+func (s *stream) instance() string {
 	hasPeers := s.Cluster != nil && len(s.Cluster.Replicas) > 0
 	switch {
 	case hasPeers:
@@ -109,28 +165,7 @@ func (s *stream) instance(server string) string {
 	case s.Cluster != nil: // it may be moving to another server
 		return s.Created.UTC().String()
 	}
-	return server
-}
-
-// mergedWith returns the stream of which s and other are replicas. other may be nil. The replica with the newest
-// messages supplies the state, because the other one may be catching up.
-func (s *stream) mergedWith(other *stream) *stream {
-	servers := s.servers
-	merged := *s
-	if other != nil {
-		if other.State.Last >= s.State.Last {
-			merged = *other
-		}
-		servers = slices.Concat(servers, other.servers)
-		merged.Consumers = slices.Concat(other.Consumers, s.Consumers)
-		slices.SortStableFunc(merged.Consumers, func(a, b monitor.Consumer) int {
-			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(b.Pending, a.Pending)) // only the leader reports Pending
-		})
-		merged.Consumers = slices.CompactFunc(merged.Consumers, func(a, b monitor.Consumer) bool { return a.Name == b.Name })
-		merged.State.Consumers = len(merged.Consumers) + max(s.unlistedConsumers(), other.unlistedConsumers())
-	}
-	merged.servers = slices.Compact(slices.Sorted(slices.Values(servers)))
-	return &merged
+	return s.sampledOn
 }
 
 // layoutOf returns the workload.StreamGroup.Layout of some streams, or nil if none has a known server.

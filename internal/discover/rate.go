@@ -51,6 +51,7 @@ const (
 	// With the following, the rate is an upper estimate.
 	withBackfill
 	withSkipped
+	aroundElection
 	minor
 
 	// With the following, the rate is unknown.
@@ -61,6 +62,7 @@ const (
 	copied
 	restored
 	inconsistent
+	catchingUp
 )
 
 // estimate is the number of messages that a stream got in a period. Both are 0 if the rate is unknown.
@@ -90,7 +92,7 @@ func (e estimate) agreesWith(other estimate, factor float64) bool {
 // whether any stream of the cluster got a message between its samples; if none did, they missed the load.
 func (s *stream) estimateRate(active bool) estimate {
 	sampled := s.sampled()
-	if active && sampled.known() {
+	if active && sampled.known() || sampled.basis == catchingUp {
 		return sampled
 	}
 	return s.average()
@@ -107,11 +109,18 @@ func (s *stream) sampled() estimate {
 	}
 	density, known := s.density()
 	e := estimate{basis: betweenSamples, messages: density * float64(s.State.Last-before), period: s.at.Sub(s.earlier.at)}
+	switch {
+	case s.replacedLostLeader():
+		e = s.withoutElection(e)
+	case !s.isLeader() || !s.earlier.isLeader():
+		e = s.withoutCatchup(e)
+	}
 	startedCopying := s.copies() && before == 0 && s.State.Last > 0
 	allReplaced := s.State.First > before+1
 	plausible := min(s.retainedPace(), s.deliveryRate(s.earlier))
 	plausible = max(plausible, s.earlier.sinceCreation().rate())
 	switch {
+	case !e.known():
 	case startedCopying, s.earlier.lagsBehind(e), s.lagsBehind(e):
 		return estimate{basis: copied}
 	case allReplaced && e.rate() > jumpFactor*plausible:

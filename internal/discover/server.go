@@ -34,6 +34,9 @@ type Server struct {
 	streams  map[string]*stream          // by account and name
 	total    int                         // the number of streams that the server reports, which may exceed those it lists
 	peers    int                         // the size of its cluster
+	meta     *monitor.Meta               // in the last sample; nil outside a cluster
+	// firstAt and lastAt are the times of its first and last response to jsz.
+	firstAt, lastAt time.Time
 }
 
 // stream is a sample of one server's replica of a stream.
@@ -48,7 +51,10 @@ type stream struct {
 	origins []streamID
 	copiers int
 	// servers has the sorted names of those that hold a replica, as far as cluster.merged knows them.
-	servers []string
+	servers   []string
+	sampledOn string // the key of its server in the cluster
+	// reporters has the sample that each of Consumers came from, if there are several replicas.
+	reporters map[string]*stream
 
 	// These are filled at their first use.
 	parsedSubjects  []string
@@ -105,8 +111,15 @@ func (s *Server) addJsz(j *monitor.Jsz) (complete bool) {
 		s.accounts = map[string]workload.Account{}
 	}
 	s.Sync = new(workload.SyncInterval(j.Config.SyncInterval))
-	if j.Meta != nil {
-		s.peers = j.Meta.Size
+	if s.firstAt.IsZero() || j.Now.Before(s.firstAt) {
+		s.firstAt = j.Now
+	}
+	if !j.Now.Before(s.lastAt) {
+		s.lastAt = j.Now
+		s.meta = cmp.Or(j.Meta, s.meta)
+	}
+	if s.meta != nil {
+		s.peers = s.meta.Size
 	}
 	if j.Config.SyncAlways {
 		*s.Sync = workload.SyncAlways
@@ -211,15 +224,48 @@ func (s *stream) share(c monitor.Consumer, sampled, average estimate) (share flo
 		return 0, false
 	}
 	before, found := s.earlier.consumer(c)
-	if found && sampled.messages > 0 {
-		received := max(0, matched(c)-matched(before))
-		return min(1, received/sampled.messages), true
+	if found && c.Delivered.Count < before.Delivered.Count { // its server has lost its store
+		return s.earlier.share(before, estimate{}, average)
 	}
-	offered := s.offeredTo(c, average)
+	if found && sampled.messages > 0 {
+		if share, known := s.sampledShare(before, c); known {
+			return share, true
+		}
+	}
+	offered := s.reporter(c).offeredTo(c, average)
+	if !isLeaderView(c.Cluster) && c.Delivered.Count >= minMessages { // it does not count the matches in its backlog
+		offered -= s.reporter(c).unread(c)
+	}
 	if offered < 1 {
 		return 0, false
 	}
 	return min(1, matched(c)/offered), true
+}
+
+// sampledShare returns the share of the stream's messages that matched a consumer's filter between its two states.
+func (s *stream) sampledShare(before, c monitor.Consumer) (share float64, known bool) {
+	received := matched(c) - matched(before)
+	sequences := float64(s.reporter(c).State.Last) - float64(s.earlier.reporter(c).State.Last)
+	if !isLeaderView(c.Cluster) || !isLeaderView(before.Cluster) { // only the messages that it has passed are known
+		received = float64(c.Delivered.Count) - float64(before.Delivered.Count)
+		sequences = float64(c.Delivered.Sequence) - float64(before.Delivered.Sequence)
+		wasCatchingUp := before.Delivered.Count == 0
+		if received < minMessages || wasCatchingUp {
+			return 0, false
+		}
+	}
+	if sequences <= 0 || received < 0 { // one sample supplied both states, or the stream was purged
+		return 0, false
+	}
+	density, _ := s.density() // 1 if unknown
+	return min(1, received/(density*sequences)), true
+}
+
+// unread returns the number of stored messages after a consumer's position.
+func (s *stream) unread(c monitor.Consumer) float64 {
+	density, _ := s.density() // 1 if unknown
+	sequences := s.State.Last - min(s.State.Last, c.Delivered.Sequence)
+	return min(float64(s.State.Messages), density*float64(sequences))
 }
 
 // offeredTo returns the number of messages that a consumer would have got without a filter, or 0 if that is unknown.
@@ -241,9 +287,7 @@ func (s *stream) backlog(c monitor.Consumer, share float64) float64 {
 	if !isSet(c.Created) { // a definition has no position
 		return 0
 	}
-	density, _ := s.density() // 1 if unknown
-	sequences := s.State.Last - min(s.State.Last, c.Delivered.Sequence)
-	behind := min(float64(s.State.Messages), density*float64(sequences))
+	behind := s.reporter(c).unread(c)
 	if max(float64(c.Pending), behind*share) < minWaiting {
 		return 0
 	}

@@ -47,8 +47,9 @@ type DiskWait struct {
 	Time    time.Duration `json:"wait_time"`
 }
 
-// Meta is a server's view of the JetStream meta group. Only its leader reports Replicas.
+// Meta is a server's view of the JetStream meta group. Only its leader knows whether the Replicas are current.
 type Meta struct {
+	Name     string    `json:"name,omitempty"` // of the cluster
 	Leader   string    `json:"leader,omitempty"`
 	Size     int       `json:"cluster_size"`
 	Replicas []Replica `json:"replicas,omitempty"`
@@ -66,9 +67,10 @@ type Replica struct {
 
 // RaftGroup is a server's view of the Raft group of a stream or consumer.
 type RaftGroup struct {
-	Group    string    `json:"raft_group,omitempty"`
-	Leader   string    `json:"leader,omitempty"`
-	Replicas []Replica `json:"replicas,omitempty"`
+	Group       string    `json:"raft_group,omitempty"`
+	Leader      string    `json:"leader,omitempty"`
+	LeaderSince time.Time `json:"leader_since,omitzero"` // only the leader reports it, and older versions do not
+	Replicas    []Replica `json:"replicas,omitempty"`
 }
 
 // Jsz is a subset of the /jsz response (JSInfo in nats-server).
