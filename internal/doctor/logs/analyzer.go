@@ -36,6 +36,7 @@ type Analyzer struct {
 	step        time.Duration // bucket width; doubles when there are too many
 	transitions int
 	groups      warningGroups
+	elections   elections
 
 	total, foreign, unreadable, selected int64
 }
@@ -106,6 +107,7 @@ func (s *LogInput) Add(e serverlog.Event) {
 	if isTransition(e.Kind) && a.transitions < maxTransitions && seg.addTransition(&e) {
 		a.transitions++
 	}
+	a.elections.add(seg, &e)
 	sig := seg.signalOf(&e)
 	if sig != noSignal {
 		a.count(seg, sig, &e)
@@ -117,6 +119,9 @@ func (s *LogInput) Add(e serverlog.Event) {
 	}
 	if e.Level != serverlog.Info && containsAny(e.Text, "catching up", "on catchup request") {
 		a.count(seg, catchingUp, &e)
+	}
+	if sig == healthFailed && replicaBehind.MatchString(e.Text) {
+		a.count(seg, probeBehind, &e)
 	}
 	if !sig.handledByRules() {
 		a.groups.add(seg, &e)
@@ -208,7 +213,13 @@ func (a *Analyzer) Analyze() diagnosis.Analysis {
 		first, last = earliest(first, n.first), latest(last, n.last)
 	}
 	observations := a.observations(nodes, nodeOf)
-	result.Findings = slices.Concat(incidentFindings(nodes, observations), lifecycleFindings(nodes, observations), a.coverage(nodes))
+	result.Findings = slices.Concat(
+		interruptions(nodes, observations), // first, because they explain the failed health checks and slow starts around them
+		incidentFindings(nodes, observations),
+		lifecycleFindings(nodes, observations),
+		a.elections.findings(nodes, nodeOf),
+		a.coverage(nodes),
+	)
 	for i, f := range result.Findings {
 		if !f.Until.IsZero() && last.Sub(f.Until) > pastAfter {
 			result.Findings[i].MarkPast()
@@ -226,6 +237,9 @@ func (a *Analyzer) Analyze() diagnosis.Analysis {
 	}
 	if a.transitions >= maxTransitions || len(a.segments) >= maxSegments {
 		result.NotChecked = append(result.NotChecked, "some server restarts (too many)")
+	}
+	if a.elections.full {
+		result.NotChecked = append(result.NotChecked, "some leader changes (too many)")
 	}
 	result.Warnings = a.groups.list(nodeOf)
 	result.Details = details(observations, a.step)

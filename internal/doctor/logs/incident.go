@@ -45,8 +45,7 @@ func (a *Analyzer) observations(nodes []*node, nodeOf map[*segment]*node) []obse
 				continue
 			}
 		case routeReset:
-			next, _ := slices.BinarySearchFunc(restarts, t.first.Add(-startupGrace), time.Time.Compare)
-			if next < len(restarts) && restarts[next].Sub(t.first) <= startupGrace {
+			if restarts.explain(t.first) {
 				continue
 			}
 		}
@@ -83,14 +82,22 @@ func (n *node) isStartupNoise(i int, t *tally, unhealthy map[*run]bool) bool {
 	return !repeats(i) && !repeats(i-1) && recovered
 }
 
-// startsAndStops returns the sorted times at which a node started or began an orderly shutdown.
-func startsAndStops(nodes []*node) (times []time.Time) {
+// restartTimes are the sorted times at which a node started or began an orderly shutdown.
+type restartTimes []time.Time
+
+// explain reports whether one of the times is so close to an event that the restart may have caused it.
+func (times restartTimes) explain(event time.Time) bool {
+	next, _ := slices.BinarySearchFunc(times, event.Add(-startupGrace), time.Time.Compare)
+	return next < len(times) && times[next].Sub(event) <= startupGrace
+}
+
+func startsAndStops(nodes []*node) (times restartTimes) {
 	for _, n := range nodes {
 		for _, r := range n.runs {
 			if r.segment != nil {
 				times = append(times, r.start)
 			}
-			if r.stopped() {
+			if r.stopped {
 				times = append(times, r.end)
 			}
 		}
@@ -105,7 +112,7 @@ func (n *node) derivedObservations() (all []observation) {
 	add := func(sig signal, from, to time.Time, text string) {
 		all = append(all, observation{n, sig, &tally{count: 1, first: from, last: to, took: to.Sub(from), example: text}})
 	}
-	for _, r := range n.runs {
+	for i, r := range n.runs {
 		for _, period := range r.leaderless {
 			add(leaderless, period[0], period[1], fmt.Sprintf(`"no metadata leader", and a new one %s later (an election takes under 10 s).`, page.Duration(period[1].Sub(period[0]))))
 		}
@@ -113,7 +120,11 @@ func (n *node) derivedObservations() (all []observation) {
 		if r.waiting && !endedSoon {
 			add(leaderless, r.leaderLost, r.leaderLost, `"no metadata leader". The log shows no election after that.`)
 		}
-		if took := r.ready.Sub(r.start); !r.start.IsZero() && took >= longOperation {
+		slow := longOperation
+		if i > 0 && (n.runs[i-1].failed() || n.runs[i-1].shutdownUnfinished()) { // the server rebuilds its indexes
+			slow = longRebuild
+		}
+		if took := r.ready.Sub(r.start); !r.start.IsZero() && took >= slow {
 			add(slowStart, r.start, r.ready, fmt.Sprintf(`"Server is ready", %s after "Starting nats-server".`, page.Duration(took)))
 		}
 	}

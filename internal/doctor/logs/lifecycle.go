@@ -157,8 +157,10 @@ func (h *history) lastBeforeKill(r *run) *observation {
 func (n *node) restarts(observations []observation) *diagnosis.Finding {
 	var chain, loop []*run
 	var killed *run
+	catchups := n.endedInCatchup(observations)
 	for _, r := range n.runs {
-		if !r.failed() && !r.shortLived() {
+		unexplainedStop := r.shortLived() && catchups[r] == nil
+		if !r.failed() && !unexplainedStop {
 			continue
 		}
 		if len(chain) > 0 && r.end.Sub(chain[len(chain)-1].end) > loopWindow {
@@ -215,7 +217,7 @@ func (n *node) incompleteStart() *diagnosis.Finding {
 	noWarnings := r.segment != nil && !r.segment.warned
 	starting := noWarnings || r.interruptedRecovery()
 	started := r.seen[serverlog.Ready] || r.seen[serverlog.MetaLeader]
-	ended := r.stopped() || r.failed()
+	ended := r.stopped || r.failed()
 	if !starting || started || ended {
 		return nil
 	}

@@ -43,11 +43,11 @@ type transition struct {
 func isTransition(kind serverlog.Kind) bool {
 	switch kind {
 	case serverlog.Starting, serverlog.StoreDirectory, serverlog.Bootstrapping, serverlog.Recovering, serverlog.RestoreStarting,
-		serverlog.StreamRestored, serverlog.Ready, serverlog.MetaLeader, serverlog.MetaLeaderNone, serverlog.ShuttingDown,
+		serverlog.StreamRestored, serverlog.Ready, serverlog.MetaLeader, serverlog.MetaLeaderNone,
 		serverlog.Died, serverlog.Panic, serverlog.UnitFailed, serverlog.OutOfResources:
 		return true
 	}
-	return false
+	return kind.IsShutdown()
 }
 
 // addTransition stores the lifecycle event e, unless it is a repetition, and reports whether it did.
@@ -55,7 +55,7 @@ func (s *segment) addTransition(e *serverlog.Event) bool {
 	if e.Kind == serverlog.Starting {
 		s.started = e.At
 		s.stopped = time.Time{}
-	} else if e.Kind == serverlog.ShuttingDown && s.stopped.IsZero() {
+	} else if e.Kind.IsShutdown() && s.stopped.IsZero() {
 		s.stopped = e.At
 	}
 	t := transition{e.At, e.Kind, e.Subject == "oom-kill" || e.Fault == serverlog.NoMemory, s}
@@ -113,6 +113,8 @@ type run struct {
 	start, ready, end time.Time // end is the first sign of its exit or, failing that, the next start
 	seen              map[serverlog.Kind]bool
 	oom, replaced     bool
+	stopped           bool           // it began an orderly shutdown
+	lastStep          time.Time      // of that shutdown
 	leaderAt          time.Time      // latest election of a meta leader
 	leaderless        [][2]time.Time // periods from the loss of the meta leader to the next election
 	waiting           bool           // no election has followed the loss at leaderLost
@@ -123,11 +125,15 @@ type run struct {
 func (r *run) clustered() bool {
 	return r.seen[serverlog.Bootstrapping] || r.seen[serverlog.Recovering]
 }
-func (r *run) stopped() bool { return r.seen[serverlog.ShuttingDown] }
+
+// shutdownUnfinished reports whether the process began a shutdown, and the log shows neither its end nor a crash.
+func (r *run) shutdownUnfinished() bool {
+	return r.stopped && !r.seen[serverlog.Exiting] && !r.crashed() && !r.oom
+}
 
 // killed reports whether the process ended without a shutdown or an error of its own.
 func (r *run) killed() bool {
-	ended := r.stopped() || r.crashed()
+	ended := r.stopped || r.crashed()
 	vanished := !ended && (r.replaced || r.seen[serverlog.UnitFailed])
 	return r.oom || vanished
 }
@@ -212,7 +218,7 @@ func (n *node) buildRuns(transitions []transition) {
 				r.ready = t.at
 			}
 		case serverlog.MetaLeaderNone:
-			if !r.waiting && !r.stopped() {
+			if !r.waiting && !r.stopped {
 				r.leaderLost = t.at
 				r.waiting = true
 			}
@@ -224,7 +230,13 @@ func (n *node) buildRuns(transitions []transition) {
 			r.waiting = false
 		case serverlog.OutOfResources:
 			r.waiting = false
-		case serverlog.ShuttingDown, serverlog.Died, serverlog.Panic, serverlog.UnitFailed:
+		case serverlog.StopSignal, serverlog.LameDuck, serverlog.ShuttingDown, serverlog.Exiting:
+			r.end = cmp.Or(r.end, t.at)
+			if !r.stopped || t.kind != serverlog.StopSignal { // a further signal has no effect
+				r.lastStep = t.at
+			}
+			r.stopped = true
+		case serverlog.Died, serverlog.Panic, serverlog.UnitFailed:
 			r.end = cmp.Or(r.end, t.at)
 			r.oom = r.oom || t.oom
 		}

@@ -45,6 +45,7 @@ const (
 	notCurrent   signal = "not current"
 	catchupFail  signal = "catch-up failed"
 	catchingUp   signal = "catching up"
+	probeBehind  signal = "unhealthy during catch-up"
 	catchupDone  signal = "catch-up complete"
 	catchupLong  signal = "long catch-up"
 	inMemory     signal = "memory Raft group"
@@ -97,7 +98,7 @@ var kindSignals = map[serverlog.Kind]signal{
 // handledByRules reports whether lines with this signal are left to the rules instead of being listed as warnings.
 func (s signal) handledByRules() bool {
 	switch s {
-	case noSignal, slowClient, raftRetry, routeReset, indexOutdated, catchupDone:
+	case noSignal, slowClient, raftRetry, routeReset, indexOutdated, catchupDone, probeBehind:
 		return false
 	}
 	return true
@@ -121,6 +122,8 @@ var (
 	// otherReason matches the reasons for a failed start, restore or creation that lie in a configuration or a version.
 	otherReason = regexp.MustCompile(`unknown field|can ?not unmarshal|Detected unsupported|invalid (?:subject|stream)|subjects overlap|already (?:in use|exists|enabled)|` +
 		`maximum [a-z ]+ reached|non-clustered mode|cluster requires |system account|TPM options|\(10(?:014|052|059|10[0-35-9]|1[1-9]\d)\)`)
+	// replicaBehind matches the health checks that fail until a replica has caught up. Older versions give no reason.
+	replicaBehind = regexp.MustCompile(`catching up|group node unhealthy|' is not current"`)
 	// groupFile matches what a memory group also keeps on disk: its term, vote, peers and snapshots.
 	groupFile = regexp.MustCompile(`[/\\]|Filestore|\$NRG\.V\.|(?:[Ww]riting|persist) (?:term|peer)|(?:reading|install) snapshot|Snapshot `)
 )

@@ -45,6 +45,9 @@ func TestClassify(t *testing.T) {
 		"JetStream out of Memory resources, will be DISABLED":                                     {Kind: OutOfResources, Fault: MemoryLimit},
 		`  Store Directory: "/data/jetstream"`:                                                    {Kind: StoreDirectory, Subject: "/data/jetstream"},
 		"  Version:  2.12.4":                                                                      {Kind: Version, Subject: "2.12.4"},
+		"JetStream cluster new consumer leader for 'A > S > c'":                                   {Kind: GroupLeader, Subject: "A > S > c"},
+		"Entering lame duck mode, stop accepting new clients":                                     {Kind: LameDuck},
+		`Trapped "terminated" signal`:                                                             {Kind: StopSignal},
 		`Trapped "hangup" signal`:                                                                 {Kind: Other},
 	} {
 		want.Level, want.Text = Warning, text

@@ -71,7 +71,11 @@ const (
 	Ready            Kind = "ready"
 	MetaLeader       Kind = "meta-leader"
 	MetaLeaderNone   Kind = "meta-leader-none"
-	ShuttingDown     Kind = "shutting-down" // any step of an orderly shutdown
+	GroupLeader      Kind = "group-leader"  // the server now leads a stream or consumer, which may be new; Subject
+	StopSignal       Kind = "stop-signal"   // SIGTERM or SIGINT; a server in lame duck mode ignores the former
+	LameDuck         Kind = "lame-duck"     // the server hands over its leaders and clients, and then shuts down
+	ShuttingDown     Kind = "shutting-down" // the server begins to close its stores
+	Exiting          Kind = "exiting"       // the shutdown is complete
 	Died             Kind = "died"          // a fatal log line or a configuration error
 	Panic            Kind = "panic"         // the first line of a Go panic or runtime error
 	Stack            Kind = "stack"         // a line of its stack trace; Subject is a function of nats-server
@@ -105,6 +109,11 @@ func (e Event) Severe() bool {
 		return true
 	}
 	return e.Fault != ""
+}
+
+// IsShutdown reports whether the kind is a step of an orderly shutdown.
+func (k Kind) IsShutdown() bool {
+	return k == StopSignal || k == LameDuck || k == ShuttingDown || k == Exiting
 }
 
 // OnRoute reports whether Subject is a connection to another server of the cluster.

@@ -11,8 +11,8 @@ type rule struct {
 // rules are tried in order.
 var rules = []rule{
 	// The most frequent notices come first, so that they skip the other rules.
-	{Other, "JetStream cluster new stream leader", "", ""},
-	{Other, "JetStream cluster new consumer leader", "", ""},
+	{GroupLeader, "JetStream cluster new stream leader", "", ""},
+	{GroupLeader, "JetStream cluster new consumer leader", "", ""},
 
 	{StateWriteSlow, "WriteFullState took", "", ""},
 	{StoreWorkSlow, "UpdateConfig took", "", ""},
@@ -165,11 +165,11 @@ var rules = []rule{
 	{MetaLeader, "Self is new JetStream cluster metadata leader", "", ""},
 	{MetaLeader, "JetStream cluster new ", "metadata leader", ""},
 	{MetaLeaderNone, "JetStream cluster no metadata leader", "", ""},
-	{ShuttingDown, `Trapped "terminated"`, "", ""},
-	{ShuttingDown, `Trapped "interrupt"`, "", ""},
-	{ShuttingDown, "Entering lame duck mode", "", ""},
+	{StopSignal, `Trapped "terminated"`, "", ""},
+	{StopSignal, `Trapped "interrupt"`, "", ""},
+	{LameDuck, "Entering lame duck mode", "", ""},
 	{ShuttingDown, "Initiating Shutdown", "", ""},
-	{ShuttingDown, "Server Exiting", "", ""},
+	{Exiting, "Server Exiting", "", ""},
 	{Died, "Can't start JetStream", "", ""},
 	{Died, "Can't start monitoring", "", ""},
 	{Died, "Error listening on ", "port: ", ""},

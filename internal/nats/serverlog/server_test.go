@@ -64,8 +64,8 @@ func TestServer(t *testing.T) {
 	runServer(t, logs[1], store, func(nats.JetStreamContext) error { return nil })
 
 	first, second := readLog(t, logs[0]), readLog(t, logs[1])
-	checkOrder(t, first, Starting, Version, ServerName, StoreDirectory, Ready, ShuttingDown)
-	checkOrder(t, second, Starting, StreamRestored, JetStreamStarted, Ready, ShuttingDown)
+	checkOrder(t, first, Starting, Version, ServerName, StoreDirectory, Ready, ShuttingDown, Exiting)
+	checkOrder(t, second, Starting, StreamRestored, JetStreamStarted, Ready, ShuttingDown, Exiting)
 	for kind, want := range map[Kind]string{
 		Version: natsserver.VERSION, ServerName: "nats-0", StoreDirectory: filepath.Join(store, "jetstream"), StreamRestored: "$G > ORDERS",
 	} {
