@@ -276,3 +276,20 @@ func TestRecreatedWhileAServerIsGone(t *testing.T) {
 		t.Errorf("%v, want one stream:\n%s", err, describe(found))
 	}
 }
+
+func TestFollowerThatIsBeingReplaced(t *testing.T) {
+	events := fakeStream{fileStream("EVENTS", 3), 10, 10, 100, nil}
+	full := dump("BEFORE", 0, events)
+	replaced := dump("AFTER", 60, events)
+	for _, d := range []server.JSInfo{full, replaced} {
+		d.AccountDetails[0].Streams[0].Cluster = ledBy("n0", "n0", "n2")
+	}
+	state := &replaced.AccountDetails[0].Streams[0].State
+	state.Msgs = 100
+	state.LastSeq = 100
+	state.LastTime = state.FirstTime.Add(10 * time.Second)
+	found, err := find(t, full, replaced)
+	if err != nil || len(found.Streams) != 1 || found.Streams[0].Rate != 10 {
+		t.Errorf("%v, want one stream with 10 msg/s:\n%s", err, describe(found))
+	}
+}
