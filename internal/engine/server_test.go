@@ -105,8 +105,7 @@ func TestSupportedThresholds(t *testing.T) {
 			req.Server, req.Host.CPUs, req.Profile.Workload.Server.Semaphore = tt.server, 4, 4
 			req.Profile.Thresholds = []profiles.Threshold{runtest.Threshold(t, tt.threshold, profiles.LevelWarn)}
 			c := mustPrepare(t, req)
-			const forBackend = 1
-			if kept := len(c.Run.Thresholds) - forBackend; (kept == 1) != tt.kept || kept+len(c.Runner.Notes) != 1 {
+			if kept := len(c.Run.Thresholds); (kept == 1) != tt.kept || kept+len(c.Runner.Notes) != 1 {
 				t.Errorf("kept %v, notes %q", c.Run.Thresholds, c.Runner.Notes)
 			}
 			req.Thresholds, req.Profile.Thresholds = req.Profile.Thresholds, nil

@@ -99,7 +99,7 @@ func describeFasterVolume(run *results.Run, f evaluate.Finding, fix capacity.Fix
 	case fix.HasRates:
 		return text
 	case evaluate.LimitedByInstance(run, f):
-		return text + ", on an instance type whose EBS baseline is at least that high"
+		return text + ", on an instance type whose disk limits are at least that high"
 	case fix.Volume == nil:
 		return text + ", which is more than any listed cloud volume has"
 	case fix.IsTestedType:

@@ -155,6 +155,7 @@ func burstingRun(t *testing.T) *results.Run {
 	runtest.AddScalar(run, metrics.WriteIOPS, 3000)
 	runtest.AddScalar(run, metrics.WriteThroughput, 125e6)
 	complete(run)
+	run.Host.InstanceType = "m6i.32xlarge" // it has no burst credits
 	run.Volume.Device.Model = "Amazon Elastic Block Store"
 	run.Volume.SizeBytes = 10 << 30
 	run.Volume.AvailableBytes = run.Volume.SizeBytes

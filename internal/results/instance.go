@@ -82,6 +82,15 @@ func (run *Run) machineVendor() string {
 	return run.Disks().Vendor // only a cloud's own machines can attach its disks
 }
 
+// DiskVendor returns the cloud whose network disks hold the run's volume, or may hold it unseen. It returns "" if there is
+// none.
+func (run *Run) DiskVendor() string {
+	if run.hidesDisks() {
+		return run.machineVendor()
+	}
+	return run.Disks().Vendor
+}
+
 // hidesDisks reports whether the volume shows nothing of its storage, as on ZFS.
 func (run *Run) hidesDisks() bool {
 	_, kind := run.Volume.Backend()

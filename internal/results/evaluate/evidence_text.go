@@ -87,7 +87,7 @@ func hasOrSustains(run *results.Run, f Finding) string {
 		return "a stream, which loads one block at a time, reaches"
 	}
 	if LimitedByInstance(run, f) {
-		return "without burst credits, this " + run.Host.InstanceType + " instance sustains"
+		return "without burst credits, this " + run.KnownType().Instance.Name + " instance sustains"
 	}
 	if f.Reason == LimitedByType {
 		return "without burst credits, " + run.DescribeVolumeType() + " sustains"
@@ -246,12 +246,8 @@ func reducedLoadEvidence(run *results.Run, f Finding) string {
 
 func instanceEvidence(run *results.Run, _ Finding) string {
 	lowest := run.KnownType().Instance
-	problem := "This machine does not show its type"
-	if run.Host.InstanceType != "" {
-		problem = "storebench has no figures for " + run.Host.InstanceType
-	}
-	return fmt.Sprintf("%s, and similar ones sustain as little as %s IOPS and %s",
-		problem, formatCount(lowest.IOPS), formatThroughput(lowest.Throughput))
+	return fmt.Sprintf("Without burst credits, this machine may sustain as little as %s IOPS and %s on its disks",
+		formatCount(lowest.IOPS), formatThroughput(lowest.Throughput))
 }
 
 func queueEvidence(run *results.Run, _ Finding) string {

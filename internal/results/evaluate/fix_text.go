@@ -165,9 +165,8 @@ func nameVolumeType(_ *results.Run, f Finding) string {
 }
 
 func nameInstanceType(*results.Run, Finding) string {
-	return "add `--instance-type TYPE` to the check, or to the report of its saved run. If storebench has no figures for that " +
-		"type, compare its limits with the requirements that plan prints, and if they suffice, add `--volume-type " +
-		results.OtherVolumeType + "`"
+	return "add `--instance-type TYPE` to the check, or to the report of its saved run. If the type is not listed, and has " +
+		"what plan --requirements prints for this workload, use " + results.OtherInstanceType
 }
 
 // The startup probe of the NATS Helm chart.

@@ -139,7 +139,7 @@ func (s setup) volume(t *testing.T, isLast bool) *results.Run {
 	run.Thresholds = slices.DeleteFunc(profiles.ForVolume(run.Workload), func(t profiles.Threshold) bool {
 		return t.Metric == metrics.FsyncSlowdown // it needs the latencies over time
 	})
-	run.Host = system.Host{InstanceType: s.Instance}
+	run.Host = system.Host{InstanceType: s.Instance, CPUs: 2}
 	run.Volume.SizeBytes = s.GiB * gib
 	run.Volume.AvailableBytes = s.GiB * gib
 	run.Volume.Device = system.Device{Name: "disk", Disk: "disk", Kind: s.Kind, Model: s.Model, DiskSize: s.GiB * gib}
@@ -231,6 +231,7 @@ var badNews = []struct {
 			s.Instance = s.Instance[:1] + "99" + s.Instance[2:]
 		}
 	}},
+	{"a machine that hides its type", func(s *setup, _ *rand.Rand) { s.Instance = "" }},
 	{"an invisible queue", func(s *setup, _ *rand.Rand) { s.Queue = "" }},
 	{"a type's name on a pool", func(s *setup, _ *rand.Rand) {
 		if s.Kind == "Ceph RBD" {

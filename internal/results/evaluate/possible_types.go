@@ -17,13 +17,14 @@ import (
 // possibleTypes returns the cloud volume types that fit the disks and the measurements of a run, sorted by name.
 func possibleTypes(run *results.Run) (possible []volumetype.Type) {
 	disks := run.Disks()
-	if disks.Vendor == "" {
+	vendor := run.DiskVendor()
+	if vendor == "" {
 		return nil
 	}
 	bounds := boundsOf(run, disks)
 	// The disks may differ in size, or stand in for one of another size.
 	for _, size := range append(disks.Sizes, run.DiskSize()) {
-		possible = append(possible, volumetype.Possible(disks.Vendor, size, bounds)...)
+		possible = append(possible, volumetype.Possible(vendor, size, bounds)...)
 	}
 	slices.SortFunc(possible, func(a, b volumetype.Type) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(possible, func(a, b volumetype.Type) bool { return a.Name == b.Name })
@@ -32,7 +33,7 @@ func possibleTypes(run *results.Run) (possible []volumetype.Type) {
 // boundsOf returns what the writes of a run show about one of its disks. Reads do not count, because any host may cache
 // them.
 func boundsOf(run *results.Run, disks system.Disks) (b volumetype.Bounds) {
-	if disks.Vendor == system.Azure { // its host may cache writes too, and so explains any rate
+	if disks.Vendor != system.AWS { // Azure's hosts may cache writes too, as may a file system that hides its disks
 		return b
 	}
 	count := float64(len(disks.Sizes))

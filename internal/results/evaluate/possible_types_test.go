@@ -23,15 +23,19 @@ func editedCheck(t *testing.T, volumeType string, edits ...edit) *results.Run {
 	run.Saved = nil
 	run.Volume.Durability = system.Durability{State: system.DurabilityAssumed}
 	run.Volume.Below = nil
+	run.Host.CPUs = 64 // no Azure machine of that size limits this workload
 	for _, e := range edits {
 		e(run)
+	}
+	if run.Disks().Vendor == system.AWS && run.Host.Platform == "" {
+		run.Host.InstanceType = "m6i.32xlarge" // it has no burst credits
 	}
 	run.SetVolumeType(volumeType, 0)
 	return run
 }
 
 func disk(name, model string, gibibytes int64) *system.Device {
-	return &system.Device{Name: name, Disk: name, Model: model, DiskSize: gibibytes * gib, ThrottlesWriteback: true}
+	return &system.Device{Name: name, Disk: name, Kind: "NVMe", Model: model, DiskSize: gibibytes * gib, ThrottlesWriteback: true}
 }
 
 // on puts a file system of some GiB on a device, which may have members.
@@ -66,12 +70,15 @@ func onHost(platform system.Platform, instanceType string) edit {
 	return func(run *results.Run) {
 		run.Host.Platform = platform
 		run.Host.InstanceType = instanceType
+		run.Host.CPUs = 2
 	}
 }
 
 func inClass(class string) edit {
 	return func(run *results.Run) { run.Labels = map[string]string{"storage-class": class} }
 }
+
+var onZFS = on(&system.Device{}, 10)
 
 var xenDisk = on(&system.Device{Name: "xvdf", Disk: "xvdf", Kind: "Xen disk", DiskSize: 10 * gib, ThrottlesWriteback: true}, 10)
 
@@ -95,6 +102,9 @@ func TestCloudVolumes(t *testing.T) {
 		"Hyper-V outside of Azure":      {"", edits{onDisk(azureModel, 30), onHost(system.HyperV, "")}, pass},
 		"RAID 0":                        {"", striped, inconclusive},
 		"RAID 0 of gp2":                 {"gp2", striped, fail},
+		"ZFS on EC2":                    {"", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, inconclusive},
+		"ZFS on gp3":                    {"gp3", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, pass},
+		"ZFS elsewhere":                 {"", edits{onZFS}, pass},
 		"Xen on EC2":                    {"", edits{xenDisk, onHost(system.EC2, "")}, inconclusive},
 		"Xen elsewhere":                 {"", edits{xenDisk}, pass},
 		"a slow disk rules out no type": {"", edits{onDisk(azureModel, 32), withIOPS(600)}, inconclusive},
@@ -163,7 +173,7 @@ func TestLargeVolumeStandsInForSmallOneWithoutCredits(t *testing.T) {
 }
 
 func TestEvidenceNamesInstance(t *testing.T) {
-	for instance, want := range map[string]string{"t3.micro": "this t3.micro instance sustains", "t99.micro": "no figures for t99.micro"} {
+	for instance, want := range map[string]string{"t3.micro": "this t3.micro instance sustains", "t99.micro": "as little as 500 IOPS"} {
 		run := editedCheck(t, "gp3", onDisk(ebsModel, 10), onHost(system.EC2, instance))
 		f := Run(run).Problems()[0]
 		if got := f.Check().Evidence.Of(run, f); !strings.Contains(got, want) {

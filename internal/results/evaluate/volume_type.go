@@ -69,14 +69,14 @@ type TypeVerdict struct {
 func asEachType(run *results.Run) (cases []*results.Run) {
 	name := run.KnownType().Name
 	named, err := volumetype.Find(name)
-	contradictsDisk := err == nil && named.Vendor != run.Disks().Vendor
+	contradictsDisk := err == nil && named.Vendor != run.DiskVendor()
 	if name != "" && !contradictsDisk {
 		return nil
 	}
 	for _, t := range possibleTypes(run) {
 		typed := *run
 		typed.SetVolumeType(t.Name, 0)
-		typed.VolumeType.Instance = run.KnownType().Instance // as it was saved or assumed
+		typed.VolumeType.Instance = run.KnownType().Instance // it may be a worst case too
 		cases = append(cases, &typed)
 	}
 	return cases
@@ -92,10 +92,10 @@ func verdictsByType(run *results.Run) (verdicts []TypeVerdict) {
 }
 
 // onSlowestInstance returns a copy of run with the lowest baseline that its instance may have. It returns nil if the
-// baseline is known, or if the user wants no published limits for the volume.
+// baseline is known.
 func onSlowestInstance(run *results.Run) []*results.Run {
 	t := run.KnownType()
-	if t.Instance == nil || !t.Instance.Assumed || t.Name == results.OtherVolumeType {
+	if t.Instance == nil || !t.Instance.Assumed {
 		return nil
 	}
 	lowest := *t.Instance

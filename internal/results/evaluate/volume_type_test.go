@@ -24,6 +24,7 @@ func burstingRun(t *testing.T, model string, size int64, iops float64) *results.
 	runtest.AddScalar(run, metrics.WriteThroughput, 125e6)
 	runtest.Complete(run)
 	run.Thresholds = append(run.Thresholds, runtest.Threshold(t, "iops_share < 100%", profiles.LevelWarn))
+	run.Host.InstanceType = "m6i.32xlarge" // it has no burst credits
 	run.Volume.Device.Model = model
 	run.Volume.SizeBytes = size
 	run.Volume.AvailableBytes = size

@@ -160,12 +160,13 @@ func TestGetsFailFromBlockWritesOf2s(t *testing.T) {
 	}
 }
 
-// Alone, either an instance of 30 MB/s or a long queue would pass.
+// Each alone would pass: the 25 MB/s of the slowest such instance with a short queue, and a long queue on 125 MB/s.
 func TestUnknownFactsThatHarmTogether(t *testing.T) {
 	run := burstingRun(t, ebsModel, 500*gib, 16_000)
-	run.Volume.Device.ThrottlesWriteback = false
+	run.Host.InstanceType = "c99.large"
 	run.Host.Writeback = map[string]int64{"dirty_expire_centisecs": 60_000}
-	run.VolumeType = &results.VolumeType{Name: "gp3", Instance: &results.InstanceBaseline{IOPS: 3000, Throughput: 30e6, Assumed: true}}
+	run.Volume.Device.ThrottlesWriteback = false
+	run.SetVolumeType("gp3", 0)
 	if v := Run(run); v.Status != inconclusive || !v.Has(RuleInstance) || !v.Has(RuleQueue) {
 		t.Errorf("%v with %+v", v.Status, v.Problems())
 	}

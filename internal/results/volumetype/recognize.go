@@ -9,7 +9,6 @@ import (
 // Bounds are what is certain about the peak write rates of a disk, which it reaches while it has burst credits.
 type Bounds struct {
 	MinIOPS, MinThroughput float64
-	MaxIOPS                float64 // 0 if unknown
 }
 
 // Possible returns the types of a vendor that a disk of size bytes may have. Nothing but the bounds rules out a type.
@@ -20,8 +19,7 @@ func Possible(vendor string, size int64, b Bounds) (possible []Type) {
 		}
 		limits, _ := t.Nearest(size)
 		diskIsFaster := b.MinIOPS > limits.Writes.peak() || b.MinThroughput > limits.Throughput.peak()
-		diskIsSlower := b.MaxIOPS > 0 && b.MaxIOPS < limits.Writes.Burst
-		if !diskIsFaster && !diskIsSlower {
+		if !diskIsFaster {
 			possible = append(possible, t)
 		}
 	}
