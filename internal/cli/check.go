@@ -126,11 +126,15 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	}
 
 	status := inspectingStatus
-	measure := func(ctx context.Context) (*results.Run, error) { return engine.Check(ctx, req) }
+	measure := func(ctx context.Context) (*results.Check, error) { return engine.Check(ctx, req) }
 	if forCluster {
 		status = "connecting"
-		measure = func(ctx context.Context) (*results.Run, error) {
-			return remote.Check(ctx, f.login.Login, req, f.maxFootprint)
+		measure = func(ctx context.Context) (*results.Check, error) {
+			run, err := remote.Check(ctx, f.login.Login, req, f.maxFootprint)
+			if err != nil {
+				return nil, err
+			}
+			return run.Whole(), nil
 		}
 	}
 	if history != nil {

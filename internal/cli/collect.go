@@ -172,7 +172,8 @@ func missingJobs(sources []compare.SavedRun) (groups []compare.Group) {
 var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
 
 // saveInDir saves a run as dir/[CLASS-]ID.json.zst and returns that path.
-func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error) {
+func saveInDir(ctx context.Context, dir string, check *results.Check) (string, error) {
+	run := check.Recording()
 	if !safeName.MatchString(run.ID) {
 		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
 	}
@@ -181,5 +182,5 @@ func saveInDir(ctx context.Context, dir string, run *results.Run) (string, error
 		name = class + "-" + name
 	}
 	path := filepath.Join(dir, name+".json.zst")
-	return path, saveRun(ctx, path, report.FileOf(run))
+	return path, saveRun(ctx, path, report.FileOf(check))
 }

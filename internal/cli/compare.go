@@ -91,7 +91,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	if files.byVolume == nil {
 		return f.compareSides(cmd, files)
 	}
-	newSource := func(run *results.Run, path string) compare.SavedRun {
+	newSource := func(run *results.Check, path string) compare.SavedRun {
 		if f.selectsTrend(cmd, run) {
 			return compare.NewTrendSource(run, path)
 		}
@@ -244,8 +244,8 @@ func (f *compareFlags) wantsRanking(cmd *cobra.Command) bool {
 }
 
 // selectsTrend reports whether a run is from a history, and the flags do not ask for a ranking.
-func (f *compareFlags) selectsTrend(cmd *cobra.Command, run *results.Run) bool {
-	return run.Gate != nil && !f.wantsRanking(cmd)
+func (f *compareFlags) selectsTrend(cmd *cobra.Command, run *results.Check) bool {
+	return run.Gate() != nil && !f.wantsRanking(cmd)
 }
 
 // writeTrend writes the trend of runs to every output. An unreadable file is only a warning, because a history keeps
@@ -343,7 +343,7 @@ func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 // read reads the runs in the given result files, and registers those files as inputs so that -o cannot
 // overwrite them. JSON without a run is not registered: it may be the output of an earlier comparison.
 func (f *compareFlags) read(
-	ctx context.Context, paths []string, newCheckSource func(run *results.Run, path string) compare.SavedRun,
+	ctx context.Context, paths []string, newCheckSource func(run *results.Check, path string) compare.SavedRun,
 ) (sources []compare.SavedRun, unreadable []unreadableFile) {
 	open := func(path string) (*os.File, error) {
 		if slices.Contains(f.out.flags.Args(), path) {

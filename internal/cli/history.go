@@ -129,7 +129,7 @@ func holdsRun(ctx context.Context, path string) bool {
 type gatedCheck struct {
 	history *compare.History
 	dir     string
-	measure func(context.Context) (*results.Run, error)
+	measure func(context.Context) (*results.Check, error)
 	runner  *runner.Runner // of measure, for its progress display
 
 	saved   []string // the paths of the runs
@@ -138,7 +138,7 @@ type gatedCheck struct {
 
 // run measures, and once more if the gate asks for that. It saves each run as soon as it has ended, and returns the
 // last. If the second run cannot start, it returns the first, whose regression is then not confirmed.
-func (c *gatedCheck) run(ctx context.Context) (*results.Run, error) {
+func (c *gatedCheck) run(ctx context.Context) (*results.Check, error) {
 	first, err := c.measure(ctx)
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (c *gatedCheck) run(ctx context.Context) (*results.Run, error) {
 	return second, nil
 }
 
-func (c *gatedCheck) save(ctx context.Context, run *results.Run) {
+func (c *gatedCheck) save(ctx context.Context, run *results.Check) {
 	path, err := saveInDir(ctx, c.dir, run)
 	if err != nil {
 		c.saveErr = fmt.Errorf("--history: %w", err)

@@ -200,7 +200,7 @@ func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 }
 
 // save saves the run of a job in dir. If the user chose that directory, it also saves the run where report finds it.
-func (f *k8sCheckFlags) save(ctx context.Context, dir string, run *results.Run) (string, error) {
+func (f *k8sCheckFlags) save(ctx context.Context, dir string, run *results.Check) (string, error) {
 	path, err := saveInDir(ctx, dir, run)
 	if err == nil && !f.usesStateDir {
 		const announce = false

@@ -38,7 +38,7 @@ func (f *k8sCheckFlags) prepareServers() error {
 }
 
 // checkTogether runs storebench check with the given flags on the volumes of several pods.
-func (f *k8sCheckFlags) checkTogether(ctx context.Context, args []string, volumes []runner.Location) (*results.Run, error) {
+func (f *k8sCheckFlags) checkTogether(ctx context.Context, args []string, volumes []runner.Location) (*results.Check, error) {
 	var flags checkFlags
 	cmd := flags.command()
 	cmd.SetContext(ctx)

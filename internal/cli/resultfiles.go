@@ -41,9 +41,9 @@ func readResultWith(ctx context.Context, open opener, path string) (results.File
 }
 
 // checkOf returns the check of a result file, or the check of a plan. It returns nil for a benchmark.
-func checkOf(file results.File) *results.Run {
+func checkOf(file results.File) *results.Check {
 	if file.Plan != nil {
-		return file.Plan.CheckWithFaults()
+		return file.Plan.CheckWithFaults().Whole()
 	}
 	return file.Check
 }

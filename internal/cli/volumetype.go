@@ -103,7 +103,7 @@ func (f *volumeTypeFlags) applyTo(file results.File) error {
 	if *f == (volumeTypeFlags{}) {
 		return nil
 	}
-	if file.Bench != nil || file.Check != nil && file.Check.ChecksCluster() {
+	if file.Bench != nil || file.Runs()[0].ChecksCluster() {
 		return usagef("--volume-type, --volume-size and --instance-type apply only to the check or the plan of a volume")
 	}
 	for _, run := range file.Runs() {

@@ -238,7 +238,7 @@ func Bench(ctx context.Context, req BenchRequest) (*results.Bench, error) {
 	if len(thresholds) == 0 { // the answer of a benchmark needs some
 		thresholds = profiles.ForVolume(req.Workload)
 	}
-	return &results.Bench{Recording: *rec, Workload: req.Workload, Thresholds: thresholds, Cases: cases}, nil
+	return &results.Bench{Recording: rec.Recording, Workload: req.Workload, Thresholds: thresholds, Cases: cases}, nil
 }
 
 // benchSteps returns the test cases of a benchmark, and their steps. The rounds have no warm-up: on a slow

@@ -60,7 +60,7 @@ const slowVolumeTime = 4 * time.Minute
 var linuxSteps = []string{"dir-sync", "write-iops", "throughput", "failover", "startup", "cluster", "publish-rate"}
 
 // Check runs the steps of a profile. An error means that there is no result; see runner.Runner.Run.
-func Check(ctx context.Context, req Request) (*results.Run, error) {
+func Check(ctx context.Context, req Request) (*results.Check, error) {
 	if !req.Host.Qualifies() {
 		for _, name := range req.Profile.Steps {
 			if slices.Contains(linuxSteps, name) {
@@ -73,12 +73,14 @@ func Check(ctx context.Context, req Request) (*results.Run, error) {
 		return nil, err
 	}
 	failFast := req.FailFast && !req.Profile.Soak
-	run, err := c.runWhole(ctx, failFast)
+	check, err := c.runWhole(ctx, failFast)
 	if err != nil {
 		return nil, err
 	}
-	run.SetVolumeType(req.VolumeType, req.VolumeSize)
-	return run, nil
+	for _, run := range check.Volumes {
+		run.SetVolumeType(req.VolumeType, req.VolumeSize)
+	}
+	return check, nil
 }
 
 // Prepared is a valid check that has not run.
@@ -371,37 +373,48 @@ func (c *Prepared) MinVolumeSize() (float64, error) {
 var runSteps = runner.Runner.Run
 
 // run runs the steps. With failFast, it ends once a failure is certain.
-func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Run, error) {
+func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Check, error) {
 	r := c.Runner
 	stoppedEarly := false
 	if failFast {
-		r.Failed = func(rec *results.Recording) (certain bool, suspect string) {
+		r.Failed = func(rec *runner.Result) (certain bool, suspect string) {
 			certain, suspect = evaluate.CertainFailure(c.result(rec))
 			stoppedEarly = certain
 			return certain, suspect
 		}
 	}
-	r.Undecided = func(rec *results.Recording) []string { return evaluate.UndecidedSteps(c.result(rec)) }
+	r.Undecided = func(rec *runner.Result) []string { return evaluate.UndecidedSteps(c.result(rec)) }
 	rec, err := runSteps(r, ctx, c.Steps)
 	if err != nil {
 		return nil, err
 	}
-	run := c.result(rec)
-	run.StoppedEarly = stoppedEarly
-	return run, nil
+	check := c.result(rec)
+	for _, run := range check.Volumes {
+		run.StoppedEarly = stoppedEarly
+	}
+	return check, nil
 }
 
-// result returns a copy of c.Run merged with the runner's recording. It keeps the steps that the runner was
-// not given, and the rounds that a trial has reused from the plan's check.
-func (c *Prepared) result(rec *results.Recording) *results.Run {
+// result returns the check that the runner has measured so far.
+func (c *Prepared) result(measured *runner.Result) *results.Check {
+	own := c.runOf(measured.Recording)
+	if len(measured.Members) == 0 {
+		return own.Whole()
+	}
+	var volumes []*results.Run
+	for _, rec := range measured.Members {
+		volumes = append(volumes, c.runOf(rec))
+	}
+	return results.NewCheck(&own.Recording, volumes...)
+}
+
+// runOf returns a copy of c.Run merged with a recording. It keeps the steps that the runner was not given, and the
+// rounds that a trial has reused from the plan's check.
+func (c *Prepared) runOf(rec results.Recording) *results.Run {
 	run := c.Run
-	run.Recording = *rec
+	run.Recording = rec
 	run.Steps = c.allSteps(rec.Steps)
 	run.Rounds = slices.Concat(c.Run.Rounds, rec.Rounds)
-	run.Volumes = slices.Clone(rec.Volumes)
-	for i, v := range run.Volumes {
-		run.Volumes[i].Steps = c.allSteps(v.Steps)
-	}
 	if t := run.VolumeType; t != nil { // its limits may depend on the size of the file system, which is known now
 		run.SetVolumeType(t.Name, 0)
 	}

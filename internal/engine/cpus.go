@@ -52,20 +52,19 @@ func (c *Prepared) ignoreCPUEstimate() {
 
 // runWhole is like run. If the check is inconclusive because the formula has scaled it down needlessly, it runs again
 // with the whole workload, within the same time limit.
-func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Run, error) {
+func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Check, error) {
 	deadline := time.Now().Add(c.Runner.TimeLimit)
 	part, err := c.run(ctx, failFast)
 	if err != nil {
 		return nil, err
 	}
-	worst := evaluate.WorstVolume(part)
-	verdict := evaluate.Run(worst)
-	lacksWholeLoad := verdict.Status == results.Inconclusive && verdict.Has(evaluate.RuleFullLoad)
-	limitedByCPUs := evaluate.MostReducedStep(worst).LimitedBy == measure.ResourceCPUs
+	worst := evaluate.OfCheck(part)
+	lacksWholeLoad := worst.Verdict.Status == results.Inconclusive && worst.Verdict.Has(evaluate.RuleFullLoad)
+	limitedByCPUs := evaluate.MostReducedStep(worst.Run).LimitedBy == measure.ResourceCPUs
 	planned, _ := runner.PlannedTime(c.Steps)
 	canRepeat := !c.Runner.Soak && time.Until(deadline) >= planned
 	preventsRepeat := func(one *results.Run) bool { return len(one.Incidents) > 0 || !cpusSuffice(one, one.Workload) }
-	if !lacksWholeLoad || !limitedByCPUs || !canRepeat || slices.ContainsFunc(part.EachVolume(), preventsRepeat) {
+	if !lacksWholeLoad || !limitedByCPUs || !canRepeat || slices.ContainsFunc(part.Volumes, preventsRepeat) {
 		return part, nil
 	}
 	c.ignoreCPUEstimate()
@@ -74,7 +73,9 @@ func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Run, e
 		"the check ran twice: the first run had only a part of the workload, and showed that the CPUs suffice for all of it")
 	whole, err := c.run(ctx, failFast)
 	if err != nil && ctx.Err() == nil { // the whole workload may need too much memory, for example
-		part.Notes = append(part.Notes, "a second run with the whole workload did not start: "+err.Error())
+		for _, run := range part.Volumes {
+			run.Notes = append(run.Notes, "a second run with the whole workload did not start: "+err.Error())
+		}
 		return part, nil
 	}
 	return whole, err

@@ -60,11 +60,11 @@ func Plan(ctx context.Context, req Request, compareSync bool) (*results.Plan, er
 	}
 	check.Runner.Observe = p.observer("")
 	const failFast = false
-	run, err := check.runWhole(ctx, failFast)
+	checked, err := check.runWhole(ctx, failFast)
 	if err != nil {
 		return nil, err
 	}
-	p.plan.Check = *run
+	p.plan.Check = *checked.Volumes[0] // a plan has only one
 	p.plan.Hostname, _ = os.Hostname() // the report can do without it
 	p.runTrials(ctx, compareSync)
 	for _, run := range (results.File{Plan: &p.plan}).Runs() {
@@ -369,7 +369,11 @@ func (p *planner) runTrial(ctx context.Context, w workload.Workload, name string
 	c.Runner.Observe = p.observer(name)
 	c.Runner.Notes = nil
 	const failFast = true
-	return c.run(ctx, failFast)
+	checked, err := c.run(ctx, failFast)
+	if err != nil {
+		return nil, err
+	}
+	return checked.Volumes[0], nil
 }
 
 // observer returns a function that reports the progress of one run as progress of the whole plan. trial is

@@ -44,10 +44,10 @@ type Check struct {
 	// StartTimeout is how long a pod may be pending.
 	StartTimeout time.Duration
 	// CheckTogether checks the volumes of several servers, with the flags of their jobs. Calls may be concurrent.
-	CheckTogether func(ctx context.Context, flags []string, volumes []runner.Location) (*results.Run, error)
+	CheckTogether func(ctx context.Context, flags []string, volumes []runner.Location) (*results.Check, error)
 	// Save saves a run in Dir, and returns the file's path.
 	Dir  string
-	Save func(ctx context.Context, dir string, run *results.Run) (path string, err error)
+	Save func(ctx context.Context, dir string, run *results.Check) (path string, err error)
 	// History, if set, has the earlier runs that each run is compared with.
 	History *compare.History
 	// Progress receives each change of a job's state. Calls are not concurrent.
@@ -66,7 +66,7 @@ type jobState struct {
 	lastProgress       string
 	run                *compare.SavedRun // nil until it is fetched
 	repeat             bool              // the regression gate has asked for a second run
-	first              *results.Run      // the run that the job is repeating, or nil
+	first              *results.Check    // the run that the job is repeating, or nil
 	firstVolumes       []string          // the persistent volumes of that run
 	repeatFailure      string            // why the second run is missing
 	failure            Problem           // why the run is missing
@@ -124,11 +124,12 @@ func (c *Check) runAgain(ctx context.Context) {
 		if !v.repeat || v.deleteErr != nil || ctx.Err() != nil {
 			continue
 		}
-		v.first = v.run.Run
+		firstRun := v.run
+		v.first = firstRun.Run.Whole()
 		v.firstVolumes = v.persistentVolumes()
 		c.progress(v, "measuring once more: "+report.RepeatReason(v.first))
 		c.runJob(ctx, v)
-		if noSecondRun := v.run.Run == v.first; noSecondRun && ctx.Err() == nil {
+		if noSecondRun := v.run == firstRun; noSecondRun && ctx.Err() == nil {
 			v.repeatFailure = v.failure.Message // the first run stands, with its regression unconfirmed
 			v.failure = Problem{}
 		}
@@ -328,7 +329,7 @@ func (c *Check) fetchRun(ctx context.Context, v *jobState, s JobStatus) (problem
 }
 
 // record compares a run with the history, and saves it.
-func (c *Check) record(ctx context.Context, v *jobState, run *results.Run) {
+func (c *Check) record(ctx context.Context, v *jobState, run *results.Check) {
 	if c.History != nil {
 		v.repeat = c.History.Apply(run, v.first)
 	}
@@ -346,7 +347,7 @@ var (
 )
 
 // lastRun returns the last run in the log of a pod.
-func (c *Check) lastRun(ctx context.Context, pod string) (*results.Run, error) {
+func (c *Check) lastRun(ctx context.Context, pod string) (*results.Check, error) {
 	log, err := c.Cluster.Log(ctx, pod)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errLogUnreadable, err)

@@ -39,7 +39,7 @@ func (c *Check) runTogether(ctx context.Context, v *jobState, created time.Time)
 		c.record(ctx, v, run)
 	}
 	hasIncidents := func(volume *results.Run) bool { return len(volume.Incidents) > 0 }
-	if err == nil && !slices.ContainsFunc(run.EachVolume(), hasIncidents) {
+	if err == nil && !slices.ContainsFunc(run.Volumes, hasIncidents) {
 		return Problem{}
 	}
 	// The check sees only that a connection ended. Kubernetes knows why.

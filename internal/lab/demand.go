@@ -73,14 +73,14 @@ func (r *runner) compareDemand(ctx context.Context, t trial, c workloadtest.Dema
 	if err != nil {
 		return observation{}, err
 	}
-	measured := evaluate.DemandOf(file.Check)
+	measured := evaluate.DemandOf(file.Check.Volumes[0])
 	if measured == nil {
 		return observation{}, errors.New("the workload probe measured no demand")
 	}
-	modeled := c.Formula(file.Check.Workload)
+	modeled := c.Formula(file.Check.Volumes[0].Workload)
 	formula := workloadtest.NewIO(modeled.WriteIOPS, modeled.WriteThroughput, modeled.ReadThroughput)
 	// On a busy machine, a check replaces the device's count by an upper bound, which would hide what the file system saves.
-	writeIOPS := cmp.Or(file.Check.Rounds.Readings(metrics.DemandDeviceIOPS).Median(), measured.WriteIOPS)
+	writeIOPS := cmp.Or(file.Check.Volumes[0].Rounds.Readings(metrics.DemandDeviceIOPS).Median(), measured.WriteIOPS)
 	emulator := workloadtest.NewIO(writeIOPS, measured.WriteThroughput, measured.ReadThroughput)
 	load := clusterLoad{Workload: c.Workload, duration: duration, steady: true, agedBuckets: true, singleDeliveries: true}
 	server, err := r.measureServerIO(ctx, t, disk, load, c)

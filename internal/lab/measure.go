@@ -53,9 +53,7 @@ func readResult(path string) (results.File, error) {
 	}
 	// The lab writes the files of real servers back as a kernel with the defaults does, whatever this one's settings are.
 	for _, run := range result.Runs() {
-		for _, one := range run.EachVolume() {
-			clear(one.Host.Writeback)
-		}
+		clear(run.Host.Writeback)
 	}
 	return result, nil
 }
@@ -99,5 +97,8 @@ func (r *runner) checkWorkload(ctx context.Context, t trial, spec volumeSpec, wo
 		return nil, err
 	}
 	file, err := r.measureVolume(ctx, t, spec, "check", append(profile, args...)...)
-	return file.Check, err
+	if err != nil {
+		return nil, err
+	}
+	return file.Check.Volumes[0], nil
 }

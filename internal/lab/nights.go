@@ -93,7 +93,10 @@ func (n *nights) history() string { return filepath.Join(cmp.Or(n.saveDir, n.wor
 
 func (n *nights) check(ctx context.Context, t trial, wrapper []string, history string) (*results.Run, error) {
 	file, err := n.measure(ctx, t, wrapper, "check", n.dir, "--profile", n.profile, "--history", history)
-	return file.Check, err
+	if err != nil {
+		return nil, err
+	}
+	return file.Check.Volumes[0], nil
 }
 
 func (n *nights) unchanged(ctx context.Context, t trial, busy bool) (_ observation, err error) {
@@ -152,7 +155,7 @@ func (n *nights) limit(throttle cgrouptest.Throttle) (*faultfs.Cgroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cgrouptest.NewIOLimit(first.Check.Volume.Device.Disk, throttle)
+	return cgrouptest.NewIOLimit(first.Recording().Volume.Device.Disk, throttle)
 }
 
 // startNeighbor starts fio on the disk. Its file has no name, so nothing remains when it is killed.

@@ -103,7 +103,7 @@ func (c planCase) check(ctx context.Context, r *runner, t trial, dir string) (ob
 	if err != nil {
 		return observation{}, err
 	}
-	v := evaluate.Run(file.Check)
+	v := evaluate.OfCheck(file.Check).Verdict
 	observed := fmt.Sprintf("%g msg/s: %s", rate, describeVerdict(v.Status, v.Findings))
 	return observation{observed, correctIf(v.Status == results.Pass)}, nil
 }

@@ -131,7 +131,7 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 	if err != nil {
 		return observation{}, err
 	}
-	verdict := evaluate.Run(file.Check)
+	verdict := evaluate.OfCheck(file.Check).Verdict
 	observed := describeCheck(verdict)
 	hasRightLimit := false
 	for _, combined := range evaluate.CombinedCapacities(file.Check) {
@@ -141,7 +141,7 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 			observed += fmt.Sprintf(". Limit: %s, %.4g alone and %.4g together", combined.Limit, combined.Alone, combined.Together)
 		}
 	}
-	observed += fmt.Sprintf(". Took %.0f s. Real: %s.", file.Check.Since(file.Check.Ended), real)
+	observed += fmt.Sprintf(". Took %.0f s. Real: %s.", file.Recording().Since(file.Recording().Ended), real)
 	grade := min(gradeStatus(verdict.Status, c.want), gradePromise(verdict.Status, real.outcome()), correctIf(hasRightLimit))
 	return observation{observed, grade}, t.save(file, saveDir)
 }

@@ -141,12 +141,12 @@ func (c gateCase) run(ctx context.Context, r *runner, t trial, saveDir string) (
 	if err != nil {
 		return observation{}, err
 	}
-	gate := run.Check.Gate
+	gate := run.Check.Gate()
 	if gate.Baseline.Good == 0 {
 		return observation{}, errors.New("the run before the change is no baseline")
 	}
-	status := evaluate.Run(run.Check).Status
-	observed := describeNight(run.Check)
+	status := evaluate.OfCheck(run.Check).Verdict.Status
+	observed := describeNight(run.Check.Volumes[0])
 	if c.regressed == "" {
 		return observation{observed, gradeStatus(status, qualifies)}, nil
 	}

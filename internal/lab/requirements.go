@@ -90,7 +90,7 @@ func (c requirementsCase) run(ctx context.Context, r *runner, t trial, fraction 
 	if err != nil {
 		return observation{}, err
 	}
-	verdict := evaluate.Run(file.Check)
+	verdict := evaluate.OfCheck(file.Check).Verdict
 	observed := strings.Join(spec.faults, ", ") + ": " + describeVerdict(verdict.Status, verdict.Findings)
 	want := qualifies
 	if fraction < 1 {

@@ -98,7 +98,7 @@ func newRunningCmd(r *runner) *cobra.Command {
 					if err != nil {
 						return observation{}, err
 					}
-					return c.observe(run.Check), nil
+					return c.observe(run.Check.Volumes[0]), nil
 				}})
 			}
 			return cases, nil

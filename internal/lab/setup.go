@@ -131,7 +131,7 @@ func (c setupTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 	if c.saveDir != "" {
 		file, err := readResult(c.resultPath(c.saveDir))
 		if err == nil {
-			return evaluate.Run(file.Check), nil
+			return evaluate.OfCheck(file.Check).Verdict, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			return evaluate.Verdict{}, err

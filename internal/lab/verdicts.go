@@ -244,7 +244,7 @@ func saveResult(file results.File, path string) error {
 		return err
 	}
 	placeholder := "/mnt/volume"
-	if file.Check != nil && file.Check.Cluster != nil {
+	if file.Check != nil && file.Check.Volumes[0].ChecksCluster() {
 		placeholder = "nats://nats:4222"
 	}
 	data, err = results.Compress(path, bytes.ReplaceAll(data, []byte(file.Recording().Volume.Path), []byte(placeholder)))

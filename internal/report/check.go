@@ -26,11 +26,12 @@ func newCheckBuilder(run *results.Run) checkBuilder {
 }
 
 // OfCheck evaluates a check.
-func OfCheck(run *results.Run) Report {
+func OfCheck(check *results.Check) Report {
+	run := check.Volumes[0]
 	if run.Together() {
-		return ofVolumes(run)
+		return ofVolumes(check)
 	}
-	r := newCheckBuilder(run.EachVolume()[0])
+	r := newCheckBuilder(run)
 	p := r.page()
 	p.Title = capitalize(targetName(run)) + " check"
 	p.Figures = r.figures()
@@ -42,7 +43,7 @@ func OfCheck(run *results.Run) Report {
 	summary := r.summary()
 	return Report{
 		Page:        p,
-		File:        &results.File{Check: run, Verdict: &r.Verdict.Status, Rules: evaluate.Rules},
+		File:        &results.File{Check: check, Verdict: &r.Verdict.Status, Rules: evaluate.Rules},
 		Summary:     summary,
 		Records:     r.records(summary),
 		Metrics:     r.metrics("check", summary),
@@ -138,7 +139,7 @@ func (r checkBuilder) caveats() (lines page.Lines) {
 	if run.Gate != nil && run.Gate.Status == results.Pass { // any other gate is a problem, and has a row
 		lines.Add("History", r.describeGate())
 	}
-	if recorded := run.VerdictBefore(r.Verdict.Status); recorded != nil {
+	if recorded := run.Whole().Recording().VerdictBefore(r.Verdict.Status); recorded != nil {
 		lines.Add("Recorded", "This run was first saved with the verdict "+statusLabel(*recorded)+".")
 	}
 	var caveats []string
@@ -151,7 +152,7 @@ func (r checkBuilder) caveats() (lines page.Lines) {
 	unknownDurability := func(one *results.Run) bool {
 		return one.Volume.Durability.State == system.DurabilityUnknown && one.Volume.Durability.Reason != ""
 	}
-	if qualifies && slices.ContainsFunc(run.Whole().EachVolume(), unknownDurability) {
+	if qualifies && slices.ContainsFunc(run.Whole().Volumes, unknownDurability) {
 		subject := "this volume"
 		if run.Together() {
 			subject = "every volume"

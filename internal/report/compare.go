@@ -27,18 +27,22 @@ func OfComparison(comparison *compare.Comparison) Report {
 	c := comparisonBuilder{comparison, map[*compare.Candidate]problem{}}
 	for _, candidate := range c.Candidates {
 		if candidate.HasResult() {
-			c.answers[candidate] = answerOf(candidate.Worst.Run.Whole().WithoutGate())
+			c.answers[candidate] = answerOf(candidate.Worst.Run)
 		}
 	}
 	return Report{Page: c.page(), Summary: comparison, Records: c.records()}
 }
 
-// answerOf returns the answer in the report of a check.
+// answerOf returns the answer in the report of the check that a run is a part of, without its regression gate.
 func answerOf(run *results.Run) problem {
-	if run.Together() {
-		return newVolumesBuilder(run).answer()
+	if !run.Together() {
+		return newCheckBuilder(run.WithoutGate()).worstProblem()
 	}
-	return newCheckBuilder(run.EachVolume()[0]).worstProblem()
+	var check results.Check
+	for _, volume := range run.Whole().Volumes {
+		check.Volumes = append(check.Volumes, volume.WithoutGate())
+	}
+	return newVolumesBuilder(&check).answer()
 }
 
 // GroupingWarnings describes the runs that compare.ByVolume left out or could not distinguish.

@@ -92,7 +92,8 @@ func describeSettings(changes []results.SettingChange) (texts []string) {
 }
 
 // RepeatReason returns why the regression gate has asked to measure a run once more.
-func RepeatReason(run *results.Run) string {
+func RepeatReason(check *results.Check) string {
+	run := check.Volumes[0]
 	if regressions := (gate{run.Gate}).Regressions(); len(regressions) > 0 {
 		return withDetail("possible regression", listChanges(regressions))
 	}

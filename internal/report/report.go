@@ -62,8 +62,8 @@ func OfFile(file results.File) Report {
 }
 
 // FileOf returns the result file of a check.
-func FileOf(run *results.Run) results.File {
-	return results.File{Check: run, Verdict: new(evaluate.Run(run).Status), Rules: evaluate.Rules}
+func FileOf(check *results.Check) results.File {
+	return results.File{Check: check, Verdict: new(evaluate.OfCheck(check).Verdict.Status), Rules: evaluate.Rules}
 }
 
 // OfPage returns the report of a command that builds its own page. The page's status decides the exit code.

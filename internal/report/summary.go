@@ -92,7 +92,7 @@ func (r checkBuilder) summary() summaryJSON {
 	v := r.Verdict
 	s := summaryJSON{
 		Verdict:      v.Status,
-		Recorded:     run.VerdictBefore(v.Status),
+		Recorded:     run.Whole().Recording().VerdictBefore(v.Status),
 		problem:      r.worstProblem(),
 		ID:           run.ID,
 		Started:      run.Started,

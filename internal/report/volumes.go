@@ -14,6 +14,7 @@ import (
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
+	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 )
 
@@ -26,18 +27,22 @@ type volumesBuilder struct {
 	combined []evaluate.CombinedCapacity
 }
 
-func newVolumesBuilder(run *results.Run) volumesBuilder {
-	r := volumesBuilder{worst: newCheckBuilder(evaluate.WorstVolume(run)), combined: evaluate.CombinedCapacities(run)}
-	for _, one := range run.EachVolume() {
-		one = one.WithoutGate()
-		r.volumes = append(r.volumes, checkBuilder{Run: one, Verdict: evaluate.Run(one)})
+func newVolumesBuilder(check *results.Check) volumesBuilder {
+	volumes := evaluate.Volumes(check)
+	worst := evaluate.Worst(volumes)
+	r := volumesBuilder{
+		worst:    checkBuilder{worst.Run, worst.Verdict, capacity.ClusterOf(worst.Run)},
+		combined: evaluate.CombinedCapacities(check),
+	}
+	for _, v := range volumes {
+		r.volumes = append(r.volumes, checkBuilder{Run: v.Run.WithoutGate(), Verdict: v.Verdict})
 	}
 	return r
 }
 
 // ofVolumes evaluates a check of several volumes.
-func ofVolumes(run *results.Run) Report {
-	r := newVolumesBuilder(run)
+func ofVolumes(check *results.Check) Report {
+	r := newVolumesBuilder(check)
 	answer := r.answer()
 	p := r.worst.pageWith(answer)
 	p.Title = "Check of volumes together"
@@ -52,8 +57,8 @@ func ofVolumes(run *results.Run) Report {
 	fitScreen(&p)
 	report := Report{
 		Page:        p,
-		File:        &results.File{Check: run, Verdict: &r.worst.Verdict.Status, Rules: evaluate.Rules},
-		Interrupted: run.HasIncident(results.Interrupted),
+		File:        &results.File{Check: check, Verdict: &r.worst.Verdict.Status, Rules: evaluate.Rules},
+		Interrupted: check.Recording().HasIncident(results.Interrupted),
 	}
 	r.addExports(&report, answer)
 	return report.withServer(natsServerOf(r.worst.Run))
@@ -296,7 +301,7 @@ func (r volumesBuilder) addExports(report *Report, answer problem) {
 	summary := volumesJSON{summaryJSON: r.worst.summary(), Together: append([]evaluate.CombinedCapacity{}, r.combined...)}
 	summary.problem = answer
 	summary.Notes = withAssumptions(slices.Concat(r.worst.assumed(), r.assumed()), r.notes(checkBuilder.mainNotes))
-	report.Metrics = verdictMetrics("check", &r.worst.Run.Whole().Recording, summary.summaryJSON)
+	report.Metrics = verdictMetrics("check", r.worst.Run.Whole().Recording(), summary.summaryJSON)
 	r.addSharingMetrics(&report.Metrics)
 	addGate(&report.Metrics, r.worst.Run)
 	for i, v := range r.volumes {

@@ -33,7 +33,7 @@ type File struct {
 	// Rules is the version of the evaluation rules with which the run was first saved.
 	Rules int `json:"rules_version,omitempty"`
 
-	Check *Run   `json:"check,omitempty"`
+	Check *Check `json:"-"` // see storedFile
 	Plan  *Plan  `json:"plan,omitempty"`
 	Bench *Bench `json:"bench,omitempty"`
 }
@@ -46,10 +46,10 @@ func (f File) Recording() *Recording {
 	case f.Bench != nil:
 		return &f.Bench.Recording
 	}
-	return &f.Check.Recording
+	return f.Check.Recording()
 }
 
-// Runs returns the check of a file, followed by all trials if the file is a plan. A benchmark has no runs.
+// Runs returns the runs of a check, or the check of a plan and then its trials. A benchmark has no runs.
 func (f File) Runs() []*Run {
 	switch {
 	case f.Plan != nil:
@@ -64,7 +64,7 @@ func (f File) Runs() []*Run {
 	case f.Bench != nil:
 		return nil
 	}
-	return []*Run{f.Check}
+	return f.Check.Volumes
 }
 
 // Encode returns the file as indented JSON. It fills in the schema and the tool. A run that was read from a file
@@ -75,7 +75,7 @@ func (f File) Encode() ([]byte, error) {
 	if f.Recording().Saved != nil {
 		return f.rewrite()
 	}
-	return encode(f)
+	return encode(f.stored())
 }
 
 // encode returns the content of a result file as indented JSON.
@@ -123,8 +123,7 @@ func read(in io.Reader) (File, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return File{}, errors.New("file is empty")
 	}
-	var f File
-	err = json.Unmarshal(data, &f)
+	f, err := decode(data)
 	if err != nil || f.Schema != Schema || f.Tool.Name != ToolName {
 		return File{}, cmp.Or(checkHeader(data), err)
 	}

@@ -23,7 +23,7 @@ type InstanceBaseline struct {
 // instanceBaseline returns the part of an instance's baseline that the run's volume has, or nil if none applies. Of the
 // user's instance type and the machine's own, the lower limits count.
 func (run *Run) instanceBaseline() *InstanceBaseline {
-	if len(run.Volumes) > 0 || run.ChecksCluster() { // this host has none of the volumes
+	if run.ChecksCluster() { // this host has none of the volumes
 		return nil
 	}
 	baseline := run.ownBaseline()

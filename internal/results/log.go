@@ -46,7 +46,7 @@ func (f File) EncodeLog() ([]byte, error) {
 
 // LogResult is a check found in a log. Exactly one field is set.
 type LogResult struct {
-	Run *Run
+	Run *Check
 	Err error
 }
 
@@ -128,7 +128,7 @@ type logBlock struct {
 var ErrTruncated = errors.New("missing end marker: fetch the whole log (kubectl logs --tail=-1)")
 
 // decode returns the run in the block. name is used in errors.
-func (b *logBlock) decode(name string) (*Run, error) {
+func (b *logBlock) decode(name string) (*Check, error) {
 	if !b.ended {
 		return nil, fmt.Errorf("%s: %w: %w", name, ErrInvalidFile, ErrTruncated)
 	}

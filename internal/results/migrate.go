@@ -33,8 +33,8 @@ func (f File) migrate() error {
 			run.Omitted = slices.DeleteFunc(profiles.Omitted(run.Thresholds, run.BuiltInThresholds()), isAddedLater)
 		}
 	}
-	if f.Rules < firstReleaseRules && f.Check != nil && f.Check.Gate == nil {
-		return migrateBaseline(f.Check)
+	if f.Rules < firstReleaseRules && f.Check != nil && f.Check.Gate() == nil {
+		return migrateBaseline(f.Check.Volumes[0])
 	}
 	return nil
 }

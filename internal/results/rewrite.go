@@ -12,8 +12,8 @@ import (
 // fields that this release does not know are carried over.
 func (f File) rewrite() ([]byte, error) {
 	data := f.Recording().Saved
-	var original File
-	if err := json.Unmarshal(data, &original); err != nil {
+	original, err := decode(data)
+	if err != nil {
 		return nil, fmt.Errorf("rewrite result file: %w", err)
 	}
 	f.Rules = original.Rules
@@ -22,22 +22,22 @@ func (f File) rewrite() ([]byte, error) {
 	}
 
 	// A file that this release encodes to the same JSON has no unknown field, and needs none of the slow trees.
-	reencoded, err := encode(original)
+	reencoded, err := encode(original.stored())
 	if err != nil {
 		return nil, err
 	}
 	if equalButForSpace(reencoded, data) {
-		return encode(f)
+		return encode(f.stored())
 	}
 
 	saved, savedErr := jsonTree(json.RawMessage(data))
-	known, knownErr := jsonTree(original)
-	rewritten, rewrittenErr := jsonTree(f)
+	known, knownErr := jsonTree(original.stored())
+	rewritten, rewrittenErr := jsonTree(f.stored())
 	if err := errors.Join(savedErr, knownErr, rewrittenErr); err != nil {
 		return nil, fmt.Errorf("rewrite result file: %w", err)
 	}
 	if reflect.DeepEqual(saved, known) { // unlike a tree, f keeps the order of its fields
-		return encode(f)
+		return encode(f.stored())
 	}
 	copyUnknown(rewritten, saved, known)
 	return encode(rewritten)

@@ -38,11 +38,8 @@ type Recording struct {
 	Assumptions []string `json:"assumptions,omitempty"`
 	// Traffic is the device's cumulative I/O after each round of a soak; nil if the device is not visible.
 	Traffic []Traffic `json:"traffic,omitempty"`
-	// Volumes is set if the run tested several volumes together, or one on another host. They then have the
-	// measurements, and of Volume only Path is set, to their names.
-	Volumes []ServerVolume `json:"volumes,omitempty"`
-	// Name, Colocation and Alone are set in the recording of a ServerVolume. Alone has the rounds in which the other
-	// volumes were idle.
+	// Name, Colocation and Alone are set if a leader kept the volume in step with others; see Check. Alone has the rounds in
+	// which those were idle.
 	Name       string         `json:"name,omitempty"`
 	Colocation Colocation     `json:"colocation,omitzero"`
 	Alone      measure.Rounds `json:"rounds_alone,omitempty"`
@@ -53,7 +50,7 @@ type Recording struct {
 	RecordedVerdict *Status `json:"-"`
 }
 
-// Run is a check of one workload, with everything that evaluate.Run needs for its verdict.
+// Run is the check of a workload on one volume or on a running cluster, with everything that evaluate.Run needs for its verdict.
 type Run struct {
 	Recording
 	Profile  Profile           `json:"profile"`
@@ -78,8 +75,9 @@ type Run struct {
 	Gate         *Gate           `json:"gate,omitempty"`    // set if it was compared with a history
 	// Assumed is set only in the copies that evaluation makes.
 	Assumed Assumed `json:"-"`
-	// PartOf is set if this is the run of one of several volumes; see EachVolume.
-	PartOf *Run `json:"-"`
+	// PartOf is set if the check has a Leader. The run then has the leader's ID, and OwnID is that of its own recording.
+	PartOf *Check `json:"-"`
+	OwnID  string `json:"-"`
 }
 
 // ChecksCluster reports whether the run checks a running cluster as a client, rather than a volume.

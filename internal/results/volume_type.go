@@ -59,11 +59,6 @@ func (run *Run) SetVolumeType(name string, size int64) {
 		run.VolumeType.Throughput = float64(disks.Stripes) * limits.Throughput.Sustained
 		run.VolumeType.MeasurementsStand = !limits.Bursts() && !tested.Bursts() && !testedIsFaster
 	}
-	for i, v := range run.Volumes { // their sizes and hosts, and so their limits, may differ
-		one := run.onVolume(v)
-		one.SetVolumeType(run.VolumeType.Name, 0)
-		run.Volumes[i].VolumeType = one.VolumeType
-	}
 }
 
 // typeOfDefaultClass returns the type of the storage class that AKS names "default" if the run tested that, and otherwise

@@ -65,7 +65,7 @@ func newGroup(config Runner, steps []ProbeStep) *group {
 }
 
 // run implements Runner.Run for several volumes.
-func (g *group) run(ctx context.Context) (*results.Recording, error) {
+func (g *group) run(ctx context.Context) (*Result, error) {
 	done := make(chan struct{})
 	defer close(done)
 	for _, l := range g.Volumes {
@@ -266,10 +266,10 @@ func (g *group) update(m *member, u memberUpdate) {
 
 // collect puts the members' recordings into the result.
 func (g *group) collect() {
-	g.result.Volumes = nil
+	g.result.Members = nil
 	var names []string
 	for _, m := range g.members {
-		g.result.Volumes = append(g.result.Volumes, results.ServerVolume{Recording: m.recording})
+		g.result.Members = append(g.result.Members, m.recording)
 		names = append(names, m.name())
 	}
 	slices.Sort(names) // a history then knows the volumes in any order

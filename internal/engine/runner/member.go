@@ -150,7 +150,7 @@ func serveMember(ctx context.Context, in []byte, out worker.Out[memberEvent]) er
 	if err != nil {
 		return err
 	}
-	leader.sendUpdate(memberUpdate{Recording: *rec, Halted: true})
+	leader.sendUpdate(memberUpdate{Recording: rec.Recording, Halted: true})
 	return nil
 }
 
@@ -246,7 +246,7 @@ func (r *session) follow(ctx context.Context) {
 	traffic := sampling.StartSampler(r.result.Volume.Device.Name)
 	var stoppedStep string
 	for {
-		r.leader.sendUpdate(memberUpdate{Recording: *r.recording(), StoppedStep: stoppedStep, Halted: r.halted != nil})
+		r.leader.sendUpdate(memberUpdate{Recording: r.recording().Recording, StoppedStep: stoppedStep, Halted: r.halted != nil})
 		if r.halted != nil {
 			return
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"storebench/internal/results"
 	"storebench/internal/sys/volume"
 )
 
@@ -33,8 +32,8 @@ func (e *busyError) Error() string {
 // runAlone calls start until it finds no other run on the file system, since each would slow the other and blame the
 // volume. It waits for the others in between, for at most r.MaxWait in total.
 func (r Runner) runAlone(
-	ctx context.Context, start func() (*results.Recording, error),
-) (*results.Recording, error) {
+	ctx context.Context, start func() (*Result, error),
+) (*Result, error) {
 	waiting, cancel := context.WithTimeout(ctx, r.MaxWait)
 	defer cancel()
 	for {

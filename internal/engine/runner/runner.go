@@ -68,10 +68,10 @@ type Runner struct {
 	FinalTime time.Duration
 	// Failed, if set, is called before each round with the recording so far. A certain failure ends the run.
 	// If a step only seems to fail, Failed names it as the suspect, and its remaining rounds run first.
-	Failed func(*results.Recording) (certain bool, suspect string)
+	Failed func(*Result) (certain bool, suspect string)
 	// Undecided, if set, is called after the planned rounds, and returns the steps that need another round.
 	// That repeats until it returns no step or time runs out.
-	Undecided func(*results.Recording) (steps []string)
+	Undecided func(*Result) (steps []string)
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 	// ObserveLive receives the rate and latency of the running round about every second. It may be nil. It must not
@@ -103,6 +103,13 @@ func (r Reserve) On(v system.Volume) int64 {
 	return cmp.Or(r.Bytes, int64(r.Fraction*float64(v.SizeBytes)))
 }
 
+// Result is what a call of Runner.Run has measured.
+type Result struct {
+	results.Recording
+	// Members has the recording of each of Runner.Volumes. Recording then has only what concerns all of them.
+	Members []results.Recording
+}
+
 // Progress is one event of a run.
 type Progress struct {
 	Step      string
@@ -118,11 +125,11 @@ type Progress struct {
 // example because preflight failed or ctx ended before the first round. Run removes what it wrote even if
 // ctx ends, and returns soon after the time limit whatever the volume does: at the latest when a volume
 // that completes no I/O has been found to be hung.
-func (r Runner) Run(ctx context.Context, steps []ProbeStep) (*results.Recording, error) {
+func (r Runner) Run(ctx context.Context, steps []ProbeStep) (*Result, error) {
 	if len(r.Volumes) > 0 {
 		return newGroup(r, steps).run(ctx)
 	}
-	return r.runAlone(ctx, func() (*results.Recording, error) { return newSession(r, steps).run(ctx) })
+	return r.runAlone(ctx, func() (*Result, error) { return newSession(r, steps).run(ctx) })
 }
 
 // session is one call of Runner.Run.
@@ -135,7 +142,7 @@ type session struct {
 	// leader schedules the rounds if this is one of several volumes. Otherwise it is nil.
 	leader *leaderLink
 
-	result  *results.Recording
+	result  *Result
 	targets []*target // the primary, and then the memory directory if a step runs a cluster
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
@@ -151,11 +158,11 @@ func newSession(config Runner, steps []ProbeStep) *session {
 	r := &session{
 		Runner: config, steps: newSteps(steps), deadline: now.Add(config.TimeLimit),
 		targets: []*target{{role: rolePrimary, dir: config.Dir}},
-		result: &results.Recording{
+		result: &Result{Recording: results.Recording{
 			ID: volume.NewRunID("", now), Started: now.UTC(),
 			Tool: config.Tool, Host: config.Host, Labels: config.Labels, Notes: slices.Clone(config.Notes),
 			Assumptions: config.Assumptions,
-		},
+		}},
 	}
 	if slices.ContainsFunc(r.steps, (*step).runsCluster) {
 		r.targets = append(r.targets, &target{role: roleMemory, dir: config.MemoryDir})
@@ -166,7 +173,7 @@ func newSession(config Runner, steps []ProbeStep) *session {
 
 // run implements Runner.Run. A volume that hangs before the first round still gets a recording, whose
 // incident gives it a verdict.
-func (r *session) run(ctx context.Context) (*results.Recording, error) {
+func (r *session) run(ctx context.Context) (*Result, error) {
 	err := r.open(ctx)
 	switch {
 	case err == nil:
@@ -219,7 +226,7 @@ func (r *session) measure(ctx context.Context) {
 }
 
 // recording brings the result up to date and returns it.
-func (r *session) recording() *results.Recording {
+func (r *session) recording() *Result {
 	r.result.Ended = time.Now().UTC()
 	r.result.Steps = nil
 	for _, s := range r.steps {

@@ -258,8 +258,7 @@ func (c *Candidate) evaluate() {
 func candidateOf(s SavedRun) *Candidate {
 	gate := s.Run.Gate
 	s.Run = s.Run.WithoutGate()
-	v := evaluate.Run(s.Run)
-	entry := entryOf(s.Run, v, s.File)
+	entry, v := entryWithoutGate(s.Run.Whole(), s.File)
 	entry.Gate = gate // a regressed run is no baseline
 	c := &Candidate{
 		Worst: s, Verdict: new(v.Status), Durability: v.Durability, Utilizations: utilizationsOf(s.Run, v.Demand),
@@ -294,7 +293,7 @@ func (c *Candidate) setLatencies() {
 }
 
 func roundsOfAllVolumes(run *results.Run) (rounds measure.Rounds) {
-	for _, one := range run.Whole().EachVolume() {
+	for _, one := range run.Whole().Volumes {
 		rounds = append(rounds, one.Rounds...)
 	}
 	return rounds

@@ -84,10 +84,14 @@ type SavedRun struct {
 	entry *Entry // set by NewTrendSource
 }
 
-// NewSavedRun returns the source for a run saved in file, which may be empty. Volumes that were tested together compare
+// NewSavedRun returns the source for a check saved in file, which may be empty. Volumes that were tested together compare
 // as their worst.
-func NewSavedRun(run *results.Run, file string) SavedRun {
-	return SavedRun{Run: evaluate.WorstVolume(run), ID: run.ID, Started: run.Started, Path: run.Location(), File: file}
+func NewSavedRun(check *results.Check, file string) SavedRun {
+	run := check.Volumes[0]
+	if run.Together() {
+		run = evaluate.OfCheck(check).Run
+	}
+	return SavedRun{Run: run, ID: run.ID, Started: check.Recording().Started, Path: run.Location(), File: file}
 }
 
 func runsOf(sources []SavedRun) (runs []*results.Run) {

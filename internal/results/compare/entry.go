@@ -33,30 +33,40 @@ type Entry struct {
 	Settings      []Setting `json:"settings,omitempty"`
 }
 
-// NewEntry evaluates a run that is saved in file, which may be empty.
-func NewEntry(run *results.Run, file string) Entry { return entryOf(run, evaluate.Run(run), file) }
+// NewEntry evaluates a check that is saved in file, which may be empty.
+func NewEntry(check *results.Check, file string) Entry {
+	volumes := evaluate.Volumes(check)
+	return entryOf(volumes, evaluate.Worst(volumes), file)
+}
 
-func entryOf(run *results.Run, v evaluate.Verdict, file string) Entry {
-	lost, disturbed := CPUContention(run)
-	volumes := run.Whole().EachVolume()
-	broken := isBroken(run, v)
-	if len(run.Whole().Volumes) > 0 {
-		broken = slices.ContainsFunc(volumes, func(one *results.Run) bool { return isBroken(one, evaluate.Run(one)) })
+// entryWithoutGate is like NewEntry for a check that is not compared with its history. It also returns the verdict.
+func entryWithoutGate(check *results.Check, file string) (Entry, evaluate.Verdict) {
+	volumes := evaluate.Volumes(check)
+	for i, v := range volumes {
+		volumes[i].Run = v.Run.WithoutGate()
 	}
+	worst := evaluate.Worst(volumes)
+	return entryOf(volumes, worst, file), worst.Verdict
+}
+
+func entryOf(volumes []evaluate.Judged, worst evaluate.Judged, file string) Entry {
+	run := worst.Run
+	check := run.Whole()
+	lost, disturbed := CPUContention(run)
 	return Entry{
 		ID:            run.ID,
 		File:          file,
-		Started:       run.Whole().Started,
+		Started:       check.Recording().Started,
 		Volume:        VolumeOf(run),
 		Fork:          run.Tool.NATSFork,
 		Labels:        run.Labels,
-		Verdict:       v.Status,
+		Verdict:       worst.Verdict.Status,
 		Gate:          run.Gate,
-		Broken:        broken,
+		Broken:        slices.ContainsFunc(volumes, isBroken),
 		Disturbed:     disturbed,
 		CPUContention: lost,
-		Values:        worstValues(volumes),
-		Settings:      settingsOf(volumes[0]), // the worst volume may be another one each night
+		Values:        worstValues(check.Volumes),
+		Settings:      settingsOf(check.Volumes[0]), // the worst volume may be another one each night
 	}
 }
 
@@ -65,10 +75,11 @@ func VolumeOf(run *results.Run) string {
 	return cmp.Or(labelValues(run.Labels, VolumeLabels), run.Location())
 }
 
-// isBroken reports whether a run with the verdict v lacks measurements or had an incident, or whether its fsyncs may
+// isBroken reports whether the run of a volume lacks measurements or had an incident, or whether its fsyncs may
 // not have reached a disk. A threshold that failed does not make the measurements less true, so it does not count.
-func isBroken(run *results.Run, v evaluate.Verdict) bool {
-	partial := run.StoppedEarly || v.Missing.Steps != nil || v.Missing.Metrics != nil
+func isBroken(volume evaluate.Judged) bool {
+	v := volume.Verdict
+	partial := volume.Run.StoppedEarly || v.Missing.Steps != nil || v.Missing.Metrics != nil
 	breaks := func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleIncident || f.AboutDurability() }
 	return partial || slices.ContainsFunc(v.With(evaluate.Failed, evaluate.Inconclusive), breaks)
 }

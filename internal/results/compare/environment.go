@@ -56,7 +56,7 @@ var fixedSettings = []struct {
 	{"platform", OfMachine, func(r *results.Run) any { return r.Host.OS + "/" + r.Host.Arch }},
 	{"kernel", OfVolume, func(r *results.Run) any { return r.Host.Kernel }},
 	{"CPU count", OfMachine, func(r *results.Run) any { return r.Host.CPUs }},
-	{"volumes tested together", OfMachine, func(r *results.Run) any { return max(1, len(r.Whole().Volumes)) }},
+	{"volumes tested together", OfMachine, func(r *results.Run) any { return len(r.Whole().Volumes) }},
 	{"memory", OfVolume, func(r *results.Run) any { return units.Size(r.Host.Memory).Human() }},
 	{"cgroup limit", OfMachine, cpuAndMemoryLimits},
 	{"nats-server", OfVolume, func(r *results.Run) any { return cmp.Or(r.Workload.Server.Version, r.Tool.NATSServer) }},

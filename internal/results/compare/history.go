@@ -84,17 +84,18 @@ func (h *History) add(e Entry) {
 // Apply sets run.Gate, unless the run was interrupted, and reports whether the check should measure once more: a
 // regression needs confirmation, and CPU contention may have caused or hidden one. first is the run for which Apply
 // last returned true, or nil. A run that fails by itself is final.
-func (h *History) Apply(run, first *results.Run) (repeat bool) {
-	if run.HasIncident(results.Interrupted) {
+func (h *History) Apply(check, first *results.Check) (repeat bool) {
+	if check.Recording().HasIncident(results.Interrupted) {
 		return false
 	}
-	e := NewEntry(run, "")
-	run.Gate = h.compare(e, h.Threshold)
+	e := NewEntry(check, "")
+	gate := h.compare(e, h.Threshold)
+	check.SetGate(gate)
 	if first != nil {
-		confirm(run.Gate, e, first)
+		confirm(gate, e, first)
 		return false
 	}
-	return e.Verdict != results.Fail && (hasRegression(run.Gate.Changes) || e.Disturbed)
+	return e.Verdict != results.Fail && (hasRegression(gate.Changes) || e.Disturbed)
 }
 
 // compare returns the gate of a single run, whose verdict does not include one. threshold is as in History.
@@ -162,16 +163,14 @@ func indexOfChange(changes []results.Change, name string) int {
 // confirm completes the gate of a second run. A regression is confirmed if both runs show it in the same metric, and
 // CPU contention disturbed at most one of them. It stays open if the second run did not compare that metric, as on
 // another kind of node. A warning of the first run stands, as it would in a check that does not repeat.
-func confirm(gate *results.Gate, second Entry, firstRun *results.Run) {
-	run := firstRun.WithoutGate()
-	verdict := evaluate.Run(run)
-	first := entryOf(run, verdict, "")
+func confirm(gate *results.Gate, second Entry, firstRun *results.Check) {
+	first, verdict := entryWithoutGate(firstRun, "")
 	gate.FirstRun = &results.FirstRun{
 		ID: first.ID, Verdict: first.Verdict, Disturbed: first.Disturbed, CPUContention: first.CPUContention,
-		Changes: firstRun.Gate.Changes,
+		Changes: firstRun.Gate().Changes,
 	}
 	var repeated, unanswered bool
-	for _, regression := range results.ChangesWith(firstRun.Gate.Changes, results.Regressed) {
+	for _, regression := range results.ChangesWith(firstRun.Gate().Changes, results.Regressed) {
 		i := indexOfChange(gate.Changes, regression.Name)
 		unanswered = unanswered || i < 0
 		repeated = repeated || i >= 0 && gate.Changes[i].Outcome == results.Regressed

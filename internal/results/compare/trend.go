@@ -46,12 +46,13 @@ func (v VolumeTrend) MarshalJSON() ([]byte, error) {
 
 // NewTrendSource returns a source that only NewTrend can use. A history may hold hundreds of runs, so it evaluates
 // the run at once, and keeps none of its measurements.
-func NewTrendSource(run *results.Run, file string) SavedRun {
-	withoutRounds := *run
+func NewTrendSource(check *results.Check, file string) SavedRun {
+	withoutRounds := *check.Volumes[0]
+	withoutRounds.PartOf = nil
+	withoutRounds.Recording = *check.Recording()
 	withoutRounds.Rounds = nil
-	withoutRounds.Volumes = nil
-	s := NewSavedRun(&withoutRounds, file)
-	s.entry = new(NewEntry(run, file))
+	s := NewSavedRun(withoutRounds.Whole(), file)
+	s.entry = new(NewEntry(check, file))
 	return s
 }
 
@@ -60,7 +61,7 @@ func (s SavedRun) trendEntry() Entry {
 	if s.entry != nil {
 		return *s.entry
 	}
-	return NewEntry(s.Run, s.File)
+	return NewEntry(s.Run.Whole(), s.File)
 }
 
 // NewTrend evaluates the runs, and returns their trend.

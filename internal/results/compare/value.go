@@ -159,7 +159,7 @@ var shortStepMetrics = []metrics.Metric{
 // CPUContention returns the fraction of CPU time that a run lost: in the mean of all rounds, or of the few short ones
 // that measured the compared metrics if that is more. disturbed reports that this can explain a slowdown.
 func CPUContention(run *results.Run) (lost float64, disturbed bool) {
-	for _, one := range run.Whole().EachVolume() {
+	for _, one := range run.Whole().Volumes {
 		var short measure.Rounds
 		for _, m := range shortStepMetrics {
 			short = append(short, one.Rounds.Readings(m).Rounds()...)

@@ -35,9 +35,19 @@ type Verdict struct {
 	Demand *MeasuredDemand
 }
 
-// Run returns the verdict of a run. If that has several volumes, the findings are those of its WorstVolume.
-func Run(run *results.Run) Verdict {
-	run = WorstVolume(run)
+// Run returns the verdict of one volume or of a running cluster. That of a whole check is the Worst of its Volumes.
+func Run(run *results.Run) Verdict { return withoutGate(run).withGate(run) }
+
+// withGate adds the regression gate of a run, which is about its whole check, to the verdict of its volume.
+func (v Verdict) withGate(run *results.Run) Verdict {
+	findings := regression(run)
+	v.Findings = slices.Concat(v.Findings, findings)
+	v.Status = max(v.Status, worstStatus(findings))
+	return v
+}
+
+// withoutGate returns the verdict of the volume itself.
+func withoutGate(run *results.Run) Verdict {
 	v := Verdict{Durability: run.Volume.Durability.State}
 	if !run.ChecksCluster() && !run.Host.Qualifies() { // the checks assume measurements that this system cannot make
 		v.Findings = append(Incidents(run, run.Incidents), Finding{Rule: RulePlatform, Outcome: Inconclusive})

@@ -12,8 +12,8 @@ import (
 // CertainFailure reports whether a run in progress has a failure that its remaining rounds cannot reverse. If
 // all failures are still reversible, suspect is the name of the first step with such a failure, or "" if none
 // has one.
-func CertainFailure(run *results.Run) (certain bool, suspect string) {
-	for _, one := range run.EachVolume() {
+func CertainFailure(check *results.Check) (certain bool, suspect string) {
+	for _, one := range check.Volumes {
 		for _, f := range Run(one).With(Failed) {
 			if irreversible(one, f) {
 				return true, ""
@@ -48,8 +48,8 @@ const maxSamplingSeconds = 150
 
 // UndecidedSteps returns the names of the steps with a threshold that another round may decide or reverse. It returns
 // nil if the run has failed, or if it has an inconclusive finding that more rounds cannot decide.
-func UndecidedSteps(run *results.Run) (names []string) {
-	for _, one := range run.EachVolume() {
+func UndecidedSteps(check *results.Check) (names []string) {
+	for _, one := range check.Volumes {
 		v := Run(one)
 		if v.Status == results.Fail {
 			return nil

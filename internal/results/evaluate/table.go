@@ -261,7 +261,7 @@ func ruleChecks() []Check {
 			Fix:      raiseStorageLimit,
 		},
 		{
-			Name: string(RuleRegression), Title: "regression", rule: ofRun(regression), onClusters: true,
+			Name: string(RuleRegression), Title: "regression",
 			Problem:  regressionProblem,
 			Evidence: regressionEvidence,
 			Impact:   say("There is less room than before for growth, failovers and catch-ups"),

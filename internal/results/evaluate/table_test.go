@@ -69,7 +69,7 @@ func TestEveryRuleHasAnEntry(t *testing.T) {
 	for _, name := range constantsOf(t, "finding.go", "Rule") {
 		switch Rule(name) {
 		case RuleThreshold, RuleIncident: // their findings have the entry of a metric or an incident
-		case RulePlatform, RuleRecommended: // Run and capacity.OfPlan add their findings
+		case RulePlatform, RuleRegression, RuleRecommended: // Run and capacity.OfPlan add their findings
 			entryOf(t, name)
 		default:
 			if entry := entryOf(t, name); entry.rule == nil && entry.Kind != Unknown {

@@ -13,32 +13,42 @@ import (
 	"storebench/internal/results/measure"
 )
 
-// WorstVolume returns the run of the volume that decides the verdict of run; see results.Run.EachVolume.
-func WorstVolume(run *results.Run) *results.Run {
-	volumes := run.EachVolume()
-	if len(volumes) == 1 {
-		return volumes[0]
+// Judged is a run with its verdict.
+type Judged struct {
+	Run     *results.Run
+	Verdict Verdict
+}
+
+// Volumes returns the verdict of each volume of a check, without the regression gate.
+func Volumes(check *results.Check) (volumes []Judged) {
+	for _, run := range check.Volumes {
+		volumes = append(volumes, Judged{run, withoutGate(run)})
 	}
-	type judged struct {
-		run         *results.Run
-		status      results.Status
-		problems    []Finding
-		utilization float64
+	return volumes
+}
+
+// Worst returns the volume that decides the verdict of a check. Its verdict includes the regression gate.
+func Worst(volumes []Judged) Judged {
+	worst := slices.MinFunc(volumes, worstFirst)
+	worst.Verdict = worst.Verdict.withGate(worst.Run)
+	return worst
+}
+
+// OfCheck returns the Worst of the Volumes of a check.
+func OfCheck(check *results.Check) Judged { return Worst(Volumes(check)) }
+
+// worstFirst orders volumes by their status, then by their worst problem, and then by their highest utilization.
+func worstFirst(a, b Judged) int {
+	problemsA := a.Verdict.Problems()
+	problemsB := b.Verdict.Problems()
+	byProblem := cmp.Compare(len(problemsB), len(problemsA))
+	if len(problemsA) > 0 && len(problemsB) > 0 {
+		byProblem = BySeverity(problemsA[0], problemsB[0])
 	}
-	var all []judged
-	for _, one := range volumes {
-		v := Run(one.WithoutGate()) // the gate is the same for all
-		utilization := max(utilizationOf(one, metrics.IOPSUtilization), utilizationOf(one, metrics.ThroughputUtilization))
-		all = append(all, judged{one, v.Status, v.Problems(), utilization})
+	utilization := func(run *results.Run) float64 {
+		return max(utilizationOf(run, metrics.IOPSUtilization), utilizationOf(run, metrics.ThroughputUtilization))
 	}
-	worstFirst := func(a, b judged) int {
-		byProblem := cmp.Compare(len(b.problems), len(a.problems))
-		if len(a.problems) > 0 && len(b.problems) > 0 {
-			byProblem = BySeverity(a.problems[0], b.problems[0])
-		}
-		return cmp.Or(cmp.Compare(b.status, a.status), byProblem, cmp.Compare(b.utilization, a.utilization))
-	}
-	return slices.MinFunc(all, worstFirst).run
+	return cmp.Or(cmp.Compare(b.Verdict.Status, a.Verdict.Status), byProblem, cmp.Compare(utilization(b.Run), utilization(a.Run)))
 }
 
 // Sharing is whether volumes share a limit.
@@ -89,10 +99,10 @@ const (
 	slowerFraction = 0.6
 )
 
-// CombinedCapacities returns the IOPS and the throughput, as far as every volume of a run has measured them.
-func CombinedCapacities(run *results.Run) (combined []CombinedCapacity) {
+// CombinedCapacities returns the IOPS and the throughput, as far as every volume of a check has measured them.
+func CombinedCapacities(check *results.Check) (combined []CombinedCapacity) {
 	for _, metric := range []metrics.Metric{metrics.IOPSUtilization, metrics.ThroughputUtilization} {
-		if c, measured := combine(run.Whole().EachVolume(), metric); measured {
+		if c, measured := combine(check.Volumes, metric); measured {
 			combined = append(combined, c)
 		}
 	}

@@ -101,7 +101,7 @@ func Finish(t *testing.T, cmd *exec.Cmd) Execution {
 	return Execution{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String(), time.Since(begin)}
 }
 
-// ResultFile is a result file with its evaluation. Run is the check, or that of a plan. For a benchmark,
+// ResultFile is a result file with its evaluation. Run is the worst volume of a check, or the check of a plan. For a benchmark,
 // it has only the recording and the workload, and the verdict is zero.
 type ResultFile struct {
 	results.Run
@@ -121,7 +121,8 @@ func ReadResult(t *testing.T, path string) ResultFile {
 		verdict, limits := capacity.OfPlan(file.Plan)
 		return ResultFile{Run: file.Plan.Check, File: file, Verdict: verdict, Capacity: limits}
 	}
-	return ResultFile{Run: *file.Check, File: file, Verdict: evaluate.Run(file.Check)}
+	worst := evaluate.OfCheck(file.Check)
+	return ResultFile{Run: *worst.Run, File: file, Verdict: worst.Verdict}
 }
 
 // Finding returns the most severe finding whose ID, such as fsync.max, has the prefix, or fails the test.

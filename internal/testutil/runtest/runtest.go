@@ -287,12 +287,12 @@ func ReadFile(t testing.TB, path string) results.File {
 	return file
 }
 
-// Read returns the check in a result file.
+// Read returns the run in the result file of a check of one volume or a running cluster.
 func Read(t testing.TB, path string) *results.Run {
 	t.Helper()
-	run := ReadFile(t, path).Check
-	if run == nil {
-		t.Fatalf("%s is not a check", path)
+	check := ReadFile(t, path).Check
+	if check == nil || len(check.Volumes) != 1 {
+		t.Fatalf("%s is not a check of one volume", path)
 	}
-	return run
+	return check.Volumes[0]
 }

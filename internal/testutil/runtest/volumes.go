@@ -10,6 +10,7 @@ import (
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
+	"storebench/internal/results/system"
 )
 
 // Rates are the IOPS and the bytes per second of a volume.
@@ -43,27 +44,38 @@ func Limited(t testing.TB, rates Rates) *results.Run {
 type Volume struct{ Alone, Together Rates }
 
 // Together returns a check of several volumes at once, which are named nats-0:/data and so on.
-func Together(t testing.TB, volumes ...Volume) *results.Run {
+func Together(t testing.TB, volumes ...Volume) *results.Check {
 	t.Helper()
-	run := Limited(t, Rates{})
-	run.Rounds = nil
-	var names []string
-	for i, v := range volumes {
-		rec := Limited(t, cmp.Or(v.Together, v.Alone)).Recording
-		rec.Name = fmt.Sprintf("nats-%d:/data", i)
-		rec.Alone = measure.Rounds{
+	var runs []*results.Run
+	for _, v := range volumes {
+		run := Limited(t, cmp.Or(v.Together, v.Alone))
+		run.Alone = measure.Rounds{
 			Round(measure.Value(metrics.WriteIOPS, v.Alone.IOPS)),
 			Round(measure.Value(metrics.WriteThroughput, v.Alone.Throughput)),
 		}
-		run.Volumes = append(run.Volumes, results.ServerVolume{Recording: rec})
-		names = append(names, rec.Name)
+		runs = append(runs, run)
 	}
-	run.Volume.Path = strings.Join(names, ", ")
-	return run
+	return Join(runs...)
+}
+
+// Join makes runs the volumes of one check, and names them nats-0:/data and so on.
+func Join(runs ...*results.Run) *results.Check {
+	var names []string
+	for i, run := range runs {
+		run.Name = fmt.Sprintf("nats-%d:/data", i)
+		names = append(names, run.Name)
+	}
+	leader := runs[0].Recording
+	leader.Name = ""
+	leader.Rounds = nil
+	leader.Alone = nil
+	leader.Incidents = nil
+	leader.Volume = system.Volume{Path: strings.Join(names, ", ")}
+	return results.NewCheck(&leader, runs...)
 }
 
 // Pool returns a check of three volumes that share the given rates evenly.
-func Pool(t testing.TB, rates Rates) *results.Run {
+func Pool(t testing.TB, rates Rates) *results.Check {
 	t.Helper()
 	v := Volume{Alone: rates, Together: Rates{rates.IOPS / 3, rates.Throughput / 3}}
 	return Together(t, v, v, v)

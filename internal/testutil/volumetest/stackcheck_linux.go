@@ -128,7 +128,7 @@ func (s Stack) Check(ctx context.Context, storebench, dir string, args ...string
 	}
 	r.ExitCode = cmd.ProcessState.ExitCode()
 	r.Mountinfo = string(mountinfo)
-	r.findings = evaluate.Run(file.Check).Findings
+	r.findings = evaluate.OfCheck(file.Check).Verdict.Findings
 	return r, nil
 }
 
