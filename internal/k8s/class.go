@@ -82,21 +82,24 @@ var builtInClasses = map[string]string{
 
 // VolumeTypeOf returns the cloud volume type of a class, and a sentence on where that comes from. Both are empty if
 // it is unknown. classes are those of the cluster, if they could be listed.
+//
+// The name of a listed class does not count, because classes of Ceph and Longhorn have names such as standard-ssd too.
 func VolumeTypeOf(class string, classes []StorageClass) (volumeType, note string) {
+	volumeType = typeFromName(class)
+	source := "its name; if that is wrong, pass --volume-type after --"
 	i := slices.IndexFunc(classes, func(c StorageClass) bool { return c.Metadata.Name == class })
-	isListed := i >= 0
-	if isListed && classes[i].VolumeType != "" {
+	if i >= 0 {
 		volumeType = classes[i].VolumeType
-		return volumeType, "class " + class + " is judged as volume type " + volumeType + ", by its StorageClass"
-	}
-	if t, found := volumetype.InName(class); found {
-		volumeType = t.Name
-	} else if !isListed { // a built-in class would have shown its type
-		volumeType = builtInClasses[class]
+		source = "its StorageClass"
 	}
 	if volumeType == "" {
 		return "", ""
 	}
-	return volumeType, "class " + class + " is judged as volume type " + volumeType + ", by its name; " +
-		"if that is wrong, pass --volume-type after --"
+	return volumeType, "class " + class + " is judged as volume type " + volumeType + ", by " + source
+}
+
+// typeFromName returns the volume type that the name of a class suggests, or "".
+func typeFromName(class string) string {
+	t, _ := volumetype.InName(class) // an unknown type has no name
+	return cmp.Or(t.Name, builtInClasses[class])
 }

@@ -30,7 +30,13 @@ func TestTypeFromParameters(t *testing.T) {
 }
 
 func TestVolumeTypeOf(t *testing.T) {
-	classes := []StorageClass{{Metadata: Metadata{Name: "gp2"}, VolumeType: "gp3"}, {Metadata: Metadata{Name: "premium-rwo"}}}
+	classes := []StorageClass{
+		{Metadata: Metadata{Name: "gp2"}, VolumeType: "gp3"},
+		{Metadata: Metadata{Name: "premium-rwo"}},
+		{Metadata: Metadata{Name: "standard-ssd"}, Provisioner: "rook-ceph.rbd.csi.ceph.com"},
+		{Metadata: Metadata{Name: "premium-ssd"}, Provisioner: "driver.longhorn.io"},
+		{Metadata: Metadata{Name: "px-sc1"}, Provisioner: "pxd.portworx.com"},
+	}
 	for _, tt := range []struct{ class, want, source string }{
 		{"gp2", "gp3", "by its StorageClass"},
 		{"ebs-gp2-encrypted", "gp2", "by its name"},
@@ -41,6 +47,9 @@ func TestVolumeTypeOf(t *testing.T) {
 		{"managed-csi-premium-v2", "premium-ssd-v2", "by its name"},
 		{"standard-rwo", "pd-balanced", "by its name"},
 		{"premium-rwo", "", ""}, // it is listed, and not that of GKE
+		{"standard-ssd", "", ""},
+		{"premium-ssd", "", ""},
+		{"px-sc1", "", ""},
 		{"default", "", ""},
 		{"standard", "", ""},
 	} {
