@@ -129,18 +129,29 @@ func TestCheckLiveData(t *testing.T) {
 }
 
 func TestCheckThinPools(t *testing.T) {
+	byDefault := Runner{Reserve: Reserve{Fraction: DefaultReserveFraction}}
+	inJob := Runner{Reserve: byDefault.Reserve, Labels: map[string]string{"storage-class": "topolvm"}}
+	withoutReserve := Runner{}
+	unknown := &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: 1 << 29}
+	known := func(provisioned int64) *system.ThinPoolInfo {
+		return &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: provisioned, FreeBytes: new(int64(1 << 29))}
+	}
 	for name, tt := range map[string]struct {
+		config    Runner
 		pool      *system.ThinPoolInfo
 		note, err string
 	}{
-		"no pool":            {},
-		"free space known":   {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: 1 << 30, FreeBytes: new(int64(1 << 29))}},
-		"overcommitted":      {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30, ProvisionedBytes: 4 << 30, FreeBytes: new(int64(1 << 29))}, note: "overcommitted"},
-		"free space unknown": {pool: &system.ThinPoolInfo{SizeBytes: 1 << 30}, note: "allocates up to 30"},
-		"pool too small":     {pool: &system.ThinPoolInfo{SizeBytes: 20 << 20}, err: "may allocate 30"},
+		"no pool":            {config: byDefault},
+		"free space known":   {config: byDefault, pool: known(1 << 30)},
+		"overcommitted":      {config: byDefault, pool: known(4 << 30), note: "overcommitted"},
+		"free space unknown": {config: byDefault, pool: unknown, err: "may allocate 30.0 MiB: run as root"},
+		"a smaller reserve":  {config: Runner{Reserve: Reserve{Bytes: 1 << 20}}, pool: unknown, err: "--min-free 0"},
+		"in a Job":           {config: inJob, pool: unknown, err: "--min-free 0 after --"},
+		"confirmed":          {config: withoutReserve, pool: unknown, note: "allocates up to 30"},
+		"pool too small":     {config: withoutReserve, pool: &system.ThinPoolInfo{SizeBytes: 20 << 20}, err: "extend the pool"},
 	} {
 		s := ProbeStep{Probe: &fakeProbe{info: probes.Info{Footprint: probes.Footprint{Bytes: 30 << 20}}}}
-		r := newTestSession(Runner{}, "/disk", s)
+		r := newTestSession(tt.config, "/disk", s)
 		r.primary().Facts = system.Volume{AvailableBytes: 1 << 30, ThinPool: tt.pool}
 		err, notes := r.checkThinPools(), strings.Join(r.result.Notes, "; ")
 		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {

@@ -123,8 +123,9 @@ func (r *session) checkMemorySpace(t *target) error {
 	return nil
 }
 
-// checkThinPools warns of overcommitted pools, and of the space that the run takes from a pool
-// whose free space is unknown. It rejects a run that is larger than the whole pool.
+// checkThinPools warns of overcommitted pools, and refuses a pool whose free space is unknown unless the user has given
+// up the reserve. The sizes that any user can see do not bound that space, because inactive volumes and snapshots are
+// invisible. A full pool blocks the writes to all of its volumes.
 func (r *session) checkThinPools() error {
 	for _, t := range r.targets {
 		pool := t.Facts.ThinPool
@@ -142,10 +143,22 @@ func (r *session) checkThinPools() error {
 				"extend the pool, or run fewer steps with --probe",
 				t.Facts.Path, formatSize(pool.SizeBytes), formatSize(bytes))
 		}
+		if r.Reserve != (Reserve{}) {
+			return fmt.Errorf("%s is on a thin pool whose free space only root can read, and this run may allocate %s: %s",
+				t.Facts.Path, formatSize(bytes), r.thinPoolAdvice())
+		}
 		r.warn("%s is on a thin pool whose free space cannot be read (see lvs); "+
 			"this run allocates up to %s, which stays allocated until fstrim", t, formatSize(bytes))
 	}
 	return nil
+}
+
+// thinPoolAdvice says how to run on a thin pool whose free space is unknown. A Kubernetes Job cannot become root.
+func (r *session) thinPoolAdvice() string {
+	if r.Labels["storage-class"] != "" {
+		return "if lvs on the node shows that much free in the pool, confirm with --min-free 0 after --"
+	}
+	return "run as root with dmsetup installed, or if lvs shows that much free in the pool, confirm with --min-free 0"
 }
 
 // thinPoolAllocation estimates the bytes that the run takes from a thin pool. Without discard, the pool does
