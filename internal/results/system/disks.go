@@ -11,6 +11,12 @@ const (
 	Azure = "Azure"
 )
 
+// multipath is the only kind of device that has both members and a queue of its own.
+const multipath = "multipath"
+
+// stackedKinds are the prefixes of the kinds of devices that store their data on other devices of the same machine.
+var stackedKinds = []string{"LVM volume", "dm-crypt", multipath, "device mapper", "software RAID", "bcache", ThinPool}
+
 // Vendor returns AWS or Azure if d is a network disk of that cloud, and otherwise "". A disk never shows its type.
 func (d Device) Vendor(platform Platform) string {
 	model := strings.ToLower(d.Model)
@@ -78,9 +84,9 @@ func (v Volume) allDevices() []Device {
 // diskDevices returns one device for each disk of v.
 func (v Volume) diskDevices() (disks []Device) {
 	for _, d := range v.allDevices() {
-		isUnknown := d.Name == "" && d.Model == ""
+		isAbsent := d.Name == "" && d.Number == "" && d.Model == ""
 		isListed := slices.ContainsFunc(disks, func(other Device) bool { return d.Disk != "" && other.Disk == d.Disk })
-		if !isUnknown && !isListed && !d.hasKind(stackedKinds) {
+		if !isAbsent && !isListed && !d.hasKind(stackedKinds) {
 			disks = append(disks, d)
 		}
 	}
@@ -92,7 +98,7 @@ func (v Volume) stripesOver(disks int) bool {
 	return slices.ContainsFunc(v.allDevices(), func(d Device) bool {
 		members := map[string]bool{} // a layer repeats if several paths lead to it
 		for _, l := range v.Below {
-			if l.Via == "member of "+d.Disk {
+			if l.Via == MemberOf(d.Disk) {
 				members[l.Device] = true
 			}
 		}

@@ -73,19 +73,6 @@ func (v Volume) Devices() (names []string) {
 	return names
 }
 
-// LimitsWriteback reports whether the volume's device, or one below it, is known to keep reads from waiting behind a
-// whole burst of writeback.
-func (v Volume) LimitsWriteback() bool {
-	limits := func(l Layer) bool { return l.Details != nil && l.Details.limitsWriteback() }
-	return v.Device.limitsWriteback() || slices.ContainsFunc(v.Below, limits)
-}
-
-// QueueKnown reports whether the size of a queue of the volume's devices is known.
-func (v Volume) QueueKnown() bool {
-	known := func(l Layer) bool { return l.Details != nil && l.Details.queueBytes() > 0 }
-	return v.Device.queueBytes() > 0 || slices.ContainsFunc(v.Below, known)
-}
-
 // FreeSpace returns the free space at the time of inspection.
 func (v Volume) FreeSpace() Free {
 	return Free{
@@ -131,16 +118,6 @@ type Device struct {
 	PhysicalBlock int64 `json:"physical_block_size,omitempty"`
 }
 
-// limitsWriteback reports whether d throttles writeback, or has a queue that holds little of it.
-func (d Device) limitsWriteback() bool {
-	// Behind a burst on 125 MB/s, a block load took at most 1.1 s with this queue, and up to 4.5 s with 160 MiB.
-	const shortQueue = 32 << 20
-	return d.ThrottlesWriteback || d.queueBytes() > 0 && d.queueBytes() <= shortQueue
-}
-
-// queueBytes returns the most bytes that the queue of d holds, or 0 if that is unknown.
-func (d Device) queueBytes() int64 { return d.QueueDepth * d.MaxRequest }
-
 // Layer is a file system or device below the mounted file system.
 type Layer struct {
 	// Via is how the layer above uses this one.
@@ -151,3 +128,9 @@ type Layer struct {
 	// Details describes Device; nil if nothing is known.
 	Details *Device `json:"details,omitempty"`
 }
+
+// MemberOf returns the Layer.Via of the devices that make up a disk.
+func MemberOf(disk string) string { return "member of " + disk }
+
+// BackingFileOf returns the Layer.Via of the file system that holds the file of a loop device.
+func BackingFileOf(loop string) string { return "backing file of " + loop }

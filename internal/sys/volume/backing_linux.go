@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
-	"golang.org/x/sys/unix"
 
 	"storebench/internal/results/system"
 )
@@ -85,31 +84,19 @@ func (r backingResolver) overlayBacking(m *mountinfo.Info, depth int) backingDev
 	return b
 }
 
-// deviceBacking finds the block device of a mount.
+// deviceBacking finds the block devices of a mount.
 func (r backingResolver) deviceBacking(m *mountinfo.Info, depth int) backingDevices {
-	number, ok := blockNumber(m)
-	if !ok {
+	numbers := r.devicesOf(m)
+	if len(numbers) == 0 {
 		return unknownBacking(fmt.Sprintf("%s has no block device on this machine", m.FSType))
 	}
-	device := r.describe(number)
+	device := r.describe(numbers[0])
 	device.Source = localSource(m)
-	return r.diskBacking(device, depth)
-}
-
-// blockNumber returns the device number of a mount. File systems with an anonymous device number
-// (btrfs) name the real device as their source.
-func blockNumber(m *mountinfo.Info) (deviceNumber, bool) {
-	if m.Major != 0 {
-		return deviceNumber{uint32(m.Major), uint32(m.Minor)}, true
+	b := r.diskBacking(device, depth)
+	for _, number := range numbers[1:] {
+		b.addBelow(system.Layer{Via: "another device of the file system"}, r.diskBacking(r.describe(number), depth+1))
 	}
-	var st unix.Stat_t
-	if !strings.HasPrefix(m.Source, "/dev/") || unix.Stat(m.Source, &st) != nil {
-		return deviceNumber{}, false
-	}
-	if st.Mode&unix.S_IFMT != unix.S_IFBLK {
-		return deviceNumber{}, false
-	}
-	return deviceNumber{unix.Major(st.Rdev), unix.Minor(st.Rdev)}, true
+	return b
 }
 
 // localSource returns the mount's source if it is a local device. Other sources may reveal a host,
@@ -162,7 +149,7 @@ func (r backingResolver) addLoopFile(b *backingDevices, depth int) {
 	}
 	b.pools = append(b.pools, loopPool(file))
 	next := r.backing(lower, depth+1)
-	b.addBelow(system.Layer{Via: "backing file of " + b.device.Disk, FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}, next)
+	b.addBelow(system.Layer{Via: system.BackingFileOf(b.device.Disk), FileSystem: system.MountType(lower.FSType, lower.Source), Number: numberOf(lower)}, next)
 }
 
 // addSlaves follows a device-mapper or software RAID device to its members.
@@ -172,12 +159,12 @@ func (r backingResolver) addSlaves(b *backingDevices, depth int) {
 		return
 	}
 	for _, entry := range slaves {
-		number, ok := r.numberOf(entry.Name())
-		if !ok {
-			continue
+		member := system.Device{Name: entry.Name()} // a member that cannot be described must still count
+		number, found := r.numberOf(entry.Name())
+		if found {
+			member = r.describe(number)
 		}
-		next := r.diskBacking(r.describe(number), depth+1)
-		b.addBelow(system.Layer{Via: "member of " + b.device.Disk}, next)
+		b.addBelow(system.Layer{Via: system.MemberOf(b.device.Disk)}, r.diskBacking(member, depth+1))
 	}
 }
 

@@ -95,6 +95,11 @@ func TestDeviceKind(t *testing.T) {
 		{"virtual/nvme-subsystem/nvme-subsys0/nvme3n1", "NVMe over tcp", []string{"device/nvme3/transport", "tcp"}},
 		{"virtual/block/rbd0", "Ceph RBD", nil},
 		{"virtual/block/nbd1", "network block device", nil},
+		{"virtual/block/pxd!pxd712", "Portworx volume", nil},
+		{"virtual/ublk-char/ublkc0/ublkb0", "ublk device", nil},
+		{"pci0/host0/port-0:0/end_device-0:0/block/sdf", "SATA disk", []string{"device/vendor", "ATA     "}},
+		{"pci0/host0/port-0:1/end_device-0:1/block/sdg", "SAS disk", []string{"device/vendor", "SEAGATE "}},
+		{"virtual/nvme-subsystem/nvme-subsys1/nvme4n1", "", nil}, // its transport may be a network
 		{"odd/block/xyz", "", nil},
 	} {
 		k.addDevice(t, deviceNumber{99, uint32(i)}.String(), test.dir, test.files...)

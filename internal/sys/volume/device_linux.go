@@ -52,8 +52,12 @@ func addQueue(d *system.Device, dir string) {
 	d.Rotational = readFlag(filepath.Join(dir, "rotational"))
 	d.FUA = readFlag(filepath.Join(dir, "fua"))
 	d.WriteCache = linux.ReadString(filepath.Join(dir, "write_cache"))
-	d.Scheduler = selectedOption(linux.ReadString(filepath.Join(dir, "scheduler")))
-	d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
+	schedulers := linux.ReadString(filepath.Join(dir, "scheduler"))
+	d.Scheduler = selectedOption(schedulers)
+	// Before Linux 6.5, a device without a queue shows nr_requests too. Only a real queue has a choice of schedulers.
+	if d.Scheduler != schedulers {
+		d.QueueDepth = readNumber(filepath.Join(dir, "nr_requests"))
+	}
 	d.MaxRequest = readNumber(filepath.Join(dir, "max_sectors_kb")) << 10
 	d.ThrottlesWriteback = readNumber(filepath.Join(dir, "wbt_lat_usec")) > 0
 	d.LogicalBlock = readNumber(filepath.Join(dir, "logical_block_size"))

@@ -19,6 +19,7 @@ var kindByName = []struct{ prefix, kind string }{
 	{"loop", "loop device"}, {"zram", "RAM disk"}, {"ram", "RAM disk"}, {"nullb", "RAM disk"},
 	{"rbd", "Ceph RBD"}, {"nbd", "network block device"}, {"drbd", "DRBD"}, {"bcache", "bcache"}, {"zd", "ZFS volume"},
 	{"pmem", "persistent memory"}, {"mmcblk", "SD card or eMMC"}, {"xvd", "Xen disk"}, {"dasd", "DASD"},
+	{"pxd", "Portworx volume"}, {"ublkb", "ublk device"},
 }
 
 // kindByPath maps a path in /sys/devices to a device kind. The first match wins.
@@ -58,6 +59,17 @@ func deviceKind(dir string) string {
 			return n.kind
 		}
 	}
+	kind := busKind(dir)
+	// A SAS or RAID controller shows a SATA drive with this vendor, which deviceModel leaves out.
+	onController := kind == "SAS disk" || kind == "SCSI disk"
+	if onController && linux.ReadString(filepath.Join(dir, "device/vendor")) == "ATA" {
+		return "SATA disk"
+	}
+	return kind
+}
+
+// busKind classifies a disk by the bus that its directory in /sys/devices is on.
+func busKind(dir string) string {
 	for _, a := range kindByPath {
 		if a.path.MatchString(dir) {
 			return a.kind
@@ -66,16 +78,19 @@ func deviceKind(dir string) string {
 	return ""
 }
 
-// nvmeKind returns "NVMe", or "NVMe over tcp" and the like for a network transport. With multipath, the
-// controllers are subdirectories of the device.
-func nvmeKind(dir string) string {
+// nvmeKind returns "NVMe", or "NVMe over tcp" and the like for a network transport, or "" if the transport is not
+// visible. With multipath, the controllers are subdirectories of the device.
+func nvmeKind(dir string) (kind string) {
 	files, _ := filepath.Glob(filepath.Join(dir, "device/nvme*/transport"))
 	for _, file := range append(files, filepath.Join(dir, "device/transport")) {
-		if transport := linux.ReadString(file); transport != "" && transport != "pcie" {
+		transport := linux.ReadString(file)
+		if transport == "pcie" {
+			kind = "NVMe"
+		} else if transport != "" {
 			return "NVMe over " + transport
 		}
 	}
-	return "NVMe"
+	return kind
 }
 
 // deviceModel returns the disk's model, preceded by its vendor if that is meaningful.
