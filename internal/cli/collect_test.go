@@ -29,8 +29,8 @@ func TestCollectMissingJobs(t *testing.T) {
 	for _, test := range tests {
 		args := []string{"k8s", "collect", "--json", "--dir", t.TempDir()}
 		for i, pod := range manifestPods(t, strings.Fields(test.flags)...)[:test.ran] {
-			file.Check.ID = fmt.Sprint("run", i)
-			file.Check.Labels = podCheckFlags(t, pod).labels
+			file.Recording().ID = fmt.Sprint("run", i)
+			file.Recording().Labels = podCheckFlags(t, pod).labels
 			log, err := file.EncodeLog()
 			if err != nil {
 				t.Fatal(err)

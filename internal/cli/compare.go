@@ -210,7 +210,7 @@ func (f *compareFlags) writeBenchmarks(
 func (f *compareFlags) compareChecks(
 	cmd *cobra.Command, runs []compare.SavedRun, unreadable []unreadableFile, warnings []string,
 ) error {
-	if slices.ContainsFunc(runs, func(s compare.SavedRun) bool { return f.selectsTrend(cmd, s.Run) }) {
+	if slices.ContainsFunc(runs, func(s compare.SavedRun) bool { return f.selectsTrend(cmd, s.Run.Whole()) }) {
 		return f.writeTrend(cmd, runs, unreadable)
 	}
 	groups, grouping := compare.ByVolume(runs, f.by)

@@ -64,15 +64,15 @@ func TestLabelsAreNoWorkflowCommands(t *testing.T) {
 	run := runtest.Read(t, "testdata/runs/pass.json.zst")
 	run.Labels = map[string]string{"class": label}
 	for _, format := range report.CheckFormats {
-		out, err := reportOn(t, results.File{Check: run}, "-o", format)
+		out, err := reportOn(t, results.File{Check: run.Whole()}, "-o", format)
 		if err != nil || command.MatchString(out) {
 			t.Errorf("%s: got %v, and the command %q", format, err, command.FindString(out))
 		}
 		if format != "json" {
 			continue
 		}
-		var file results.File
-		if err := json.Unmarshal([]byte(out), &file); err != nil || file.Check.Labels["class"] != label {
+		file, err := results.Read(format, strings.NewReader(out))
+		if err != nil || file.Recording().Labels["class"] != label {
 			t.Errorf("the JSON has lost its label: %v", err)
 		}
 	}
@@ -86,7 +86,7 @@ func gateAfter(t *testing.T, dir string, speed float64) *results.Gate {
 		t.Fatal(err)
 	}
 	run := runtest.Night(t, repositoryRoot, "gp3", 1000, speed)
-	history.Apply(run, nil)
+	history.Apply(run.Whole(), nil)
 	return run.Gate
 }
 
@@ -95,7 +95,7 @@ func saveAsOtherUser(t *testing.T, dir string, run *results.Run) {
 	t.Helper()
 	const nobody = 65534
 	path := filepath.Join(dir, "other-"+run.ID+".json")
-	if err := saveRun(t.Context(), path, results.File{Check: run}); err != nil {
+	if err := saveRun(t.Context(), path, results.File{Check: run.Whole()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chown(path, nobody, nobody); err != nil || os.Geteuid() == nobody {

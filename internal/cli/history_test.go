@@ -25,7 +25,7 @@ const slowdown = 0.5
 func saveNights(t testing.TB, dir string, speeds ...float64) {
 	t.Helper()
 	for day, speed := range speeds {
-		if _, err := saveInDir(t.Context(), dir, runtest.Night(t, repositoryRoot, "gp3", 24*day, speed)); err != nil {
+		if _, err := saveInDir(t.Context(), dir, runtest.Night(t, repositoryRoot, "gp3", 24*day, speed).Whole()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestGatedCheck(t *testing.T) {
 				runner: &runner.Runner{Observe: func(p runner.Progress) { notes.WriteString(p.Note) }},
 			}
 			measured := 0
-			check.measure = func(context.Context) (*results.Run, error) {
+			check.measure = func(context.Context) (*results.Check, error) {
 				if len(check.saved) != measured { // a killed job must not lose the first run
 					t.Errorf("%d of %d runs are saved", len(check.saved), measured)
 				}
@@ -68,14 +68,14 @@ func TestGatedCheck(t *testing.T) {
 				if speed == cannotStart {
 					return nil, errors.New("no space")
 				}
-				return runtest.Night(t, repositoryRoot, "gp3", 24+measured, speed), nil
+				return runtest.Night(t, repositoryRoot, "gp3", 24+measured, speed).Whole(), nil
 			}
 			run, err := check.run(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
 			last := runtest.Read(t, check.saved[len(check.saved)-1])
-			if got := evaluate.Run(run).Status; got != test.want || evaluate.Run(last).Status != got {
+			if got := evaluate.OfCheck(run).Verdict.Status; got != test.want || evaluate.Run(last).Status != got {
 				t.Errorf("verdict %s, and %s when saved; want %s", got, evaluate.Run(last).Status, test.want)
 			}
 			if measured != len(test.speeds) || len(check.saved) != test.saved || !strings.Contains(notes.String(), test.note) {
@@ -104,7 +104,7 @@ func TestHistoryLeavesOutOtherFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := runtest.Night(t, repositoryRoot, "gp3", 100, 1)
-	history.Apply(run, nil)
+	history.Apply(run.Whole(), nil)
 	gate := run.Gate
 	if gate.Status != results.Pass || gate.Baseline.Good != 2 || strings.Join(gate.Unreadable, " ") != "empty.json.zst old.json" {
 		t.Errorf("got %+v, want a pass against two runs, and two unreadable files", gate)
@@ -135,13 +135,13 @@ func TestCompareTwoRuns(t *testing.T) {
 // BenchmarkTrend renders the trend of a year of default checks. The aim is 3 s and 300 MiB on two CPUs.
 func BenchmarkTrend(b *testing.B) {
 	dir := b.TempDir()
-	file := results.File{Check: runtest.Night(b, repositoryRoot, "gp3", 0, 1)}
-	file.Check.Gate = &results.Gate{Status: results.Pass}
-	file.Check.Saved = nil // carrying over unknown fields would make the setup several times slower
+	file := results.File{Check: runtest.Night(b, repositoryRoot, "gp3", 0, 1).Whole()}
+	file.Check.SetGate(&results.Gate{Status: results.Pass})
+	file.Recording().Saved = nil // carrying over unknown fields would make the setup several times slower
 	for day := range 365 {
-		file.Check.ID = fmt.Sprint(day)
-		file.Check.Started = file.Check.Started.AddDate(0, 0, 1)
-		if err := saveRun(b.Context(), filepath.Join(dir, file.Check.ID+".json.zst"), file); err != nil {
+		file.Recording().ID = fmt.Sprint(day)
+		file.Recording().Started = file.Recording().Started.AddDate(0, 0, 1)
+		if err := saveRun(b.Context(), filepath.Join(dir, file.Recording().ID+".json.zst"), file); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -62,7 +62,7 @@ func TestManifestArguments(t *testing.T) {
 func TestManifestFit(t *testing.T) {
 	t.Parallel()
 	suggestion := regexp.MustCompile(`(?s)--size (\w+).* at least (\w+) with --overrides`)
-	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB"} {
+	for _, args := range []string{"--profile quick", "--profile raft", "--profile incident-catchup", "-- --stored 100GB", "-- --min-free 50%", "-- --min-free 10GiB", "-- --min-free 0"} {
 		with := func(size, memory string) error {
 			overrides := `{spec: {containers: [{name: storebench, resources: {limits: {memory: ` + memory + `}}}]}}`
 			_, err := manifests(t, append([]string{"--storage-class", "gp3", "--size", size, "--overrides", overrides}, strings.Fields(args)...)...)

@@ -205,7 +205,8 @@ func percentage(text string) (*float64, error) {
 	return &fraction, nil
 }
 
-// parseReserve parses a size, or a percentage of the volume.
+// parseReserve parses a size, or a percentage of the volume. A size of 0 also permits a thin pool whose free space is
+// unknown.
 func parseReserve(text string) (runner.Reserve, error) {
 	if strings.HasSuffix(text, "%") {
 		fraction, err := units.ParsePercentage(text)
@@ -215,8 +216,8 @@ func parseReserve(text string) (runner.Reserve, error) {
 		return runner.Reserve{Fraction: fraction}, nil
 	}
 	size, err := units.ParseSize(text)
-	if err != nil || size == 0 {
-		return runner.Reserve{}, expected(err, "a size above zero such as 1GiB, or a percentage such as 5%")
+	if err != nil {
+		return runner.Reserve{}, expected(err, "a size such as 1GiB, or a percentage such as 5%")
 	}
 	return runner.Reserve{Bytes: int64(size)}, checkUnit(text)
 }

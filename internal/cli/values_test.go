@@ -55,7 +55,7 @@ type valueSummary struct {
 
 func summaryOf(t *testing.T, run *results.Run) (s valueSummary) {
 	t.Helper()
-	out, _ := reportOn(t, results.File{Check: run}, "--json") // the verdict does not matter
+	out, _ := reportOn(t, results.File{Check: run.Whole()}, "--json") // the verdict does not matter
 	if err := json.Unmarshal([]byte(out), &s); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestGateAndThresholdsHaveTheValuesOfTheSummary(t *testing.T) {
 	for name, run := range recordedChecks(t) {
 		scatterRounds(rand.New(rand.NewPCG(125, uint64(len(name)))), run)
 		s := summaryOf(t, run)
-		for _, v := range compare.NewEntry(run, "").Values {
+		for _, v := range compare.NewEntry(run.Whole(), "").Values {
 			compared++
 			server := strings.Trim(strings.TrimPrefix(v.Name, v.ID), " ()")
 			if got := s.value(v.ID, server); got != v.Value {
@@ -131,13 +131,13 @@ func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	if got := summaryOf(t, collapsed).Metrics["write_iops"]; got != 3000.0 {
 		t.Errorf("the summary has %v IOPS, want 3000", got)
 	}
-	text, _ := reportOn(t, results.File{Check: collapsed}, "-v")
+	text, _ := reportOn(t, results.File{Check: collapsed.Whole()}, "-v")
 	inCapacity := regexp.MustCompile(`IOPS used +[\d,]+ +(≥ )?3,000 `).MatchString(text)
 	inMeasurements := regexp.MustCompile(`\nwrite_iops +3,000/s `).MatchString(text)
 	if !inCapacity || !inMeasurements {
 		t.Errorf("the report does not have 3,000 IOPS in both places:\n%s", text)
 	}
-	saved, err := saveInDir(t.Context(), t.TempDir(), collapsed)
+	saved, err := saveInDir(t.Context(), t.TempDir(), collapsed.Whole())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestIdenticalMeasurementsNeverRegress(t *testing.T) {
 	t.Parallel()
 	for name, base := range recordedChecks(t) {
 		random := rand.New(rand.NewPCG(125, uint64(len(name))))
-		baseline := compare.NewEntry(base, "")
+		baseline := compare.NewEntry(base.Whole(), "")
 		for range 4 {
 			other := *base
 			other.ID = "other"
@@ -165,7 +165,7 @@ func TestIdenticalMeasurementsNeverRegress(t *testing.T) {
 				other.Thresholds[i].Value *= math.Pow(10, 4*random.Float64()-2)
 			}
 			other.Thresholds = append(other.Thresholds, runtest.Threshold(t, "fsync.p99.999<1s", profiles.LevelWarn))
-			if good := compare.NewEntry(&other, "").Good(); good != baseline.Good() {
+			if good := compare.NewEntry(other.Whole(), "").Good(); good != baseline.Good() {
 				t.Errorf("%s: the thresholds changed whether it can be a baseline, to %v", name, good)
 			}
 
@@ -173,7 +173,7 @@ func TestIdenticalMeasurementsNeverRegress(t *testing.T) {
 			if random.IntN(2) == 0 {
 				history.Threshold = new(0.0)
 			}
-			history.Apply(&other, nil)
+			history.Apply(other.Whole(), nil)
 			changes := other.Gate.Changes
 			unchanged := results.ChangesWith(changes, results.WithinNoise)
 			comparedAll := len(changes) == len(baseline.Values)

@@ -76,7 +76,7 @@ func TestInstanceRunsOutWithGrowth(t *testing.T) {
 func savedOnAzure(t *testing.T, cpus int) string {
 	t.Helper()
 	file := runtest.ReadFile(t, "../results/testdata/released/check.json.zst")
-	run := file.Check
+	run := file.Check.Volumes[0]
 	run.Saved = nil
 	run.Host.Platform = system.AzureVM
 	run.Host.CPUs = cpus

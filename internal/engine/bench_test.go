@@ -190,7 +190,7 @@ func TestBench(t *testing.T) {
 	all, _ := BenchProbes()
 	v := largeVolume()
 	v.simulate(t, func(t *testing.T) {
-		runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*results.Recording, error) {
+		runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 			planned, _ := runner.PlannedTime(steps)
 			shrinks := slices.ContainsFunc(steps, func(s runner.ProbeStep) bool { return s.Shrink })
 			if shrinks || r.TimeLimit <= planned {

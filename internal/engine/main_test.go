@@ -148,12 +148,13 @@ func (v fakeVolume) simulate(t *testing.T, f func(*testing.T)) {
 	synctest.Test(t, f)
 }
 
-func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*results.Recording, error) {
+func (v fakeVolume) run(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 	if err := errors.Join(ctx.Err(), v.trialError); err != nil && r.SkipLiveSearch {
 		return nil, err
 	}
-	rec := &results.Recording{Started: time.Now(), Host: r.Host, Notes: r.Notes, Volume: system.Volume{
-		Device:    system.Device{Name: "vda", ThrottlesWriteback: true},
+	rec := &runner.Result{}
+	rec.Recording = results.Recording{Started: time.Now(), Host: r.Host, Notes: r.Notes, Volume: system.Volume{
+		Device:    system.Device{Name: "vda", Kind: "virtio disk", ThrottlesWriteback: true},
 		SizeBytes: 100 << 30, AvailableBytes: 100 << 30, Durability: system.Durability{State: system.DurabilityAssumed},
 	}}
 	steps = slices.Clone(steps)
@@ -230,9 +231,9 @@ func (v fakeVolume) check(t *testing.T, req Request) (run *results.Run) {
 	t.Helper()
 	req.Host.CPUs = v.cpus
 	v.simulate(t, func(t *testing.T) {
-		var err error
-		run, err = Check(t.Context(), req)
+		check, err := Check(t.Context(), req)
 		must(t, err)
+		run = check.Volumes[0]
 	})
 	return run
 }

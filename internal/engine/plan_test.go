@@ -215,7 +215,7 @@ func TestInterruptedPlanRecommendsWhatItHasProven(t *testing.T) {
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
 			runs := 0
-			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*results.Recording, error) {
+			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 				if runs > trials {
 					interrupt()
 				}
@@ -296,7 +296,7 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 	for lacksFailover, want := range map[bool]float64{true: 25_000, false: 630} {
 		v := gp3Volume()
 		v.simulate(t, func(t *testing.T) {
-			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*results.Recording, error) {
+			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 				volume := v
 				if !r.SkipLiveSearch {
 					volume.change = func(_ runner.ProbeStep, values map[metrics.Metric]float64) { values[metrics.Election] = 5 }
@@ -475,7 +475,7 @@ func TestPlanEndsAtIncident(t *testing.T) {
 		v, runs := largeVolume(), 0
 		v.trialIncident = kind
 		v.simulate(t, func(t *testing.T) {
-			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*results.Recording, error) {
+			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 				runs++
 				return v.run(r, ctx, steps)
 			}

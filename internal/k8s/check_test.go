@@ -85,7 +85,7 @@ func (c *fakeCluster) Log(_ context.Context, pod string) ([]byte, error) {
 	}
 	run := runtest.New(c.t, runtest.Repeat(5, runtest.Latencies(runtest.Ops(1000, time.Millisecond))), threshold)
 	run.ID = pod
-	return report.FileOf(runtest.Complete(run)).EncodeLog()
+	return report.FileOf(runtest.Complete(run).Whole()).EncodeLog()
 }
 
 func (c *fakeCluster) Delete(ctx context.Context, job manifest.Job) error {
@@ -179,7 +179,7 @@ func checkWithHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	history := compare.NewHistory([]compare.Entry{compare.NewEntry(runtest.Night(t, "../..", "gp3", 0, 1), "")})
+	history := compare.NewHistory([]compare.Entry{compare.NewEntry(runtest.Night(t, "../..", "gp3", 0, 1).Whole(), "")})
 	for _, test := range []struct {
 		speeds []float64
 		want   results.Status
@@ -193,7 +193,7 @@ func checkWithHistory(t *testing.T) {
 		saved := 0
 		check := &Check{
 			Cluster: &nightCluster{t: t, speeds: test.speeds}, Jobs: jobs, Parallel: 1, History: history,
-			Save: func(context.Context, string, *results.Run) (string, error) {
+			Save: func(context.Context, string, *results.Check) (string, error) {
 				saved++
 				return "", nil
 			},
@@ -223,7 +223,7 @@ func runCheck(ctx context.Context, t *testing.T, o manifest.Options, parallel in
 		Cluster: cluster, Jobs: jobs, Parallel: parallel, StartTimeout: time.Minute,
 		Classes:  []StorageClass{{Metadata: Metadata{Name: "retained"}, ReclaimPolicy: "Retain"}},
 		Tool:     results.Tool{Version: "1.0"},
-		Save:     func(_ context.Context, _ string, run *results.Run) (string, error) { return run.ID, nil },
+		Save:     func(_ context.Context, _ string, run *results.Check) (string, error) { return run.Recording().ID, nil },
 		Progress: func(string) {}, ErrorText: error.Error,
 	}
 	check.Run(ctx)

@@ -138,10 +138,10 @@ func (test serverCase) run(t *testing.T) (*compare.Comparison, string) {
 	var names []string
 	check := &Check{
 		Cluster: cluster, Jobs: jobs, Parallel: 1, StartTimeout: time.Minute, Tool: results.Tool{Version: "1.0"},
-		Save:     func(_ context.Context, _ string, run *results.Run) (string, error) { return run.ID, nil },
+		Save:     func(_ context.Context, _ string, run *results.Check) (string, error) { return run.Recording().ID, nil },
 		Progress: func(string) {}, ErrorText: error.Error,
 	}
-	check.CheckTogether = func(ctx context.Context, flags []string, volumes []runner.Location) (*results.Run, error) {
+	check.CheckTogether = func(ctx context.Context, flags []string, volumes []runner.Location) (*results.Check, error) {
 		cluster.checked = true
 		for i, v := range volumes {
 			names = append(names, v.Name)
@@ -158,7 +158,7 @@ func (test serverCase) run(t *testing.T) (*compare.Comparison, string) {
 		if test.lost != nil {
 			run.Incidents = []results.Incident{{Kind: results.Interrupted}}
 		}
-		return run, test.checkErr
+		return run.Whole(), test.checkErr
 	}
 	ctx, interrupt := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer interrupt()

@@ -182,7 +182,7 @@ func (n *nights) startNeighbor(options string) (process, error) {
 // describeNight returns the verdict of a check, its headroom and its regressions.
 func describeNight(run *results.Run) string {
 	verdict := evaluate.Run(run)
-	entry := compare.NewEntry(run, "")
+	entry := compare.NewEntry(run.Whole(), "")
 	parts := []string{describeVerdict(verdict.Status, verdict.Findings)}
 	if headroom := capacity.HeadroomOf(run, verdict); headroom != nil {
 		parts = append(parts, fmt.Sprintf("headroom %.1f×", headroom.Ratio))

@@ -296,7 +296,7 @@ func (e *readExperiment) compare(ctx context.Context, t trial, c readCase) (obse
 	warnsOfWarmup := slices.ContainsFunc(v.Findings, func(f evaluate.Finding) bool {
 		return isWarning(f) && f.Metric() == metrics.WarmupWait
 	})
-	return observation{observed, actual.grade(v.Status, warnsOfWarmup)}, t.save(results.File{Check: run}, e.saveDir)
+	return observation{observed, actual.grade(v.Status, warnsOfWarmup)}, t.save(results.File{Check: run.Whole()}, e.saveDir)
 }
 
 func isWarning(f evaluate.Finding) bool { return f.Outcome.Status() == results.Warn }

@@ -145,7 +145,7 @@ func (c setupTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 	if err != nil {
 		return evaluate.Verdict{}, err
 	}
-	return evaluate.Run(run), c.save(results.File{Check: run}, c.saveDir)
+	return evaluate.Run(run), c.save(results.File{Check: run.Whole()}, c.saveDir)
 }
 
 // observe runs the setup on a real cluster whose volumes have the given faults. label names the saved result.

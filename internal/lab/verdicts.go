@@ -187,7 +187,7 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 	}
 	run, err := r.checkWorkload(ctx, t, c.volume, c.workload, args...)
 	if err == nil {
-		err = t.save(results.File{Check: run}, saveDir)
+		err = t.save(results.File{Check: run.Whole()}, saveDir)
 	}
 	if err != nil {
 		return observation{}, err

@@ -31,7 +31,7 @@ func TestKubernetesAdviceNeedsKubernetes(t *testing.T) {
 		run := complete(passRun(t))
 		addStartup(t, run, 1200, 100)
 		run.Labels = map[string]string{"storage-class": class}
-		answer := textOf(OfCheck(run).Answer)
+		answer := textOf(OfCheck(run.Whole()).Answer)
 		for _, word := range []string{"Helm", "failureThreshold"} {
 			if strings.Contains(answer, word) != want {
 				t.Errorf("storage class %q: want %s in the answer: %v\n%s", class, word, want, answer)
@@ -86,8 +86,8 @@ func TestFoldedNotesAreAnnounced(t *testing.T) {
 func TestAnswerNamesEachGroupAndServer(t *testing.T) {
 	groups := groupsRun(t)
 	failUnless(t, groups, "block_write.max < 1us", "")
-	checkContains(t, textOf(OfCheck(groups).Answer), "events", "jobs", "sessions")
-	checkContains(t, valueOf(OfCheck(runningClusterRun(t)).Answer, "Also"), "fsync delay p50 (n2)")
+	checkContains(t, textOf(OfCheck(groups.Whole()).Answer), "events", "jobs", "sessions")
+	checkContains(t, valueOf(OfCheck(runningClusterRun(t).Whole()).Answer, "Also"), "fsync delay p50 (n2)")
 }
 
 func TestAnswerNamesTheProblemOfAnotherVolume(t *testing.T) {
@@ -96,7 +96,7 @@ func TestAnswerNamesTheProblemOfAnotherVolume(t *testing.T) {
 	for _, reading := range last.Rounds.Readings(metrics.Fsync) {
 		*reading.Latency = *runtest.Distribution(runtest.Ops(1000, 50*ms))
 	}
-	also := OfCheck(run).Summary.(volumesJSON).Also
+	also := OfCheck(run.Whole()).Summary.(volumesJSON).Also
 	if !slices.ContainsFunc(also, func(text string) bool { return strings.HasPrefix(text, "On "+last.Name+": fsync p99: 50") }) {
 		t.Errorf("the slow fsyncs of %s are not among %q", last.Name, also)
 	}
@@ -111,7 +111,7 @@ func TestFixLeavesOutOtherObjectives(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		return valueOf(OfCheck(run).Answer, label)
+		return valueOf(OfCheck(run.Whole()).Answer, label)
 	}
 	checkContains(t, fixOf(twoWarningsPath, "Also", "crash_recovery<10m"), fixOf(twoWarningsPath, "Fix"))
 	const regression = "../../docs/samples/regression.json.zst"

@@ -40,7 +40,7 @@ func TestChoiceHasItsReasonAndCost(t *testing.T) {
 		"But It has slow fsyncs. The fsync p99 is 96.1 ms on slow-tail, against 3.93 ms on low-iops")
 	checkContains(t, output(t, r, "text"), "Also: start-up after a crash")
 	for _, candidate := range c.Candidates {
-		checkContains(t, output(t, r, "text"), candidate.Name+": "+OfCheck(candidate.Worst.Run).Answer[0].Value)
+		checkContains(t, output(t, r, "text"), candidate.Name+": "+OfCheck(candidate.Worst.Run.Whole()).Answer[0].Value)
 	}
 }
 

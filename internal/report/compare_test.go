@@ -29,12 +29,12 @@ func scaledRun(t testing.TB, factor int) *results.Run {
 
 // baselineRun is the second of two runs that are nine times as slow as their baseline.
 func baselineRun(t testing.TB) *results.Run {
-	history := compare.NewHistory([]compare.Entry{compare.NewEntry(complete(scaledRun(t, 1)), "")})
+	history := compare.NewHistory([]compare.Entry{compare.NewEntry(complete(scaledRun(t, 1)).Whole(), "")})
 	first, second := complete(scaledRun(t, 8)), complete(scaledRun(t, 9))
 	first.ID = "first"
 	second.ID = "second"
-	history.Apply(first, nil)
-	history.Apply(second, first)
+	history.Apply(first.Whole(), nil)
+	history.Apply(second.Whole(), first.Whole())
 	return second
 }
 
@@ -43,7 +43,7 @@ func group(name string, runs ...*results.Run) compare.Group {
 	g := compare.Group{Name: name}
 	for i, run := range runs {
 		run.ID = fmt.Sprint(name, "-", i)
-		g.Runs = append(g.Runs, compare.NewSavedRun(run, ""))
+		g.Runs = append(g.Runs, compare.NewSavedRun(run.Whole(), ""))
 	}
 	return g
 }

@@ -97,7 +97,7 @@ func TestMeasurementWithoutResult(t *testing.T) {
 			for i, m := range r.Measurements {
 				r.Measurements[i].Latency = nil
 				r.Measurements[i].Value = nil
-				if err := renderCatchingPanic(results.File{Check: run}, []string{"text", "html", "summary"}); err != nil {
+				if err := renderCatchingPanic(results.File{Check: run.Whole()}, []string{"text", "html", "summary"}); err != nil {
 					t.Errorf("%s of %s: %v", m.Metric, r.Step, err)
 				}
 				r.Measurements[i] = m

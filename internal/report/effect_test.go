@@ -187,7 +187,7 @@ func TestCheckPerGroupAndLevel(t *testing.T) {
 	run := groupsRun(t)
 	failUnless(t, run, "block_write.p99 < 1s", "")
 	got := map[string]page.CheckResult{}
-	for _, c := range OfCheck(run).Checks {
+	for _, c := range OfCheck(run.Whole()).Checks {
 		if c.Group == "workload" {
 			got[c.Name] = c.Outcome
 		}

@@ -54,8 +54,9 @@ func (r checkBuilder) environment() (lines page.Lines) {
 		lines.Add("Durability", r.Verdict.Durability.Label()+withPrefix(": ", v.Durability.Explain()))
 		lines.Add("Writeback", describeWriteback(run.Host.Writeback))
 		if v.QueueKnown() {
+			queue := v.WorstQueue()
 			lines.Add("Queue", fmt.Sprintf("%d requests of %s, writeback throttling: %t",
-				v.Device.QueueDepth, formatBytes(int64(v.Device.MaxRequest)), v.Device.ThrottlesWriteback))
+				queue.QueueDepth, formatBytes(queue.MaxRequest), queue.ThrottlesWriteback))
 		}
 		lines.Add("Servers", describeTestCluster(run))
 	}

@@ -55,7 +55,7 @@ var fixtures = []fixture{
 }
 
 func checkFixture(name string, want results.Status, run func(testing.TB) *results.Run) fixture {
-	return fixture{name, want, func(t testing.TB) results.File { return results.File{Check: run(t)} }}
+	return fixture{name, want, func(t testing.TB) results.File { return results.File{Check: run(t).Whole()} }}
 }
 
 var complete = runtest.Complete

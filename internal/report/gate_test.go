@@ -20,7 +20,7 @@ func night(t *testing.T, class string, day int, speed float64) *results.Run {
 func historyOf(runs ...*results.Run) *compare.History {
 	var entries []compare.Entry
 	for _, run := range runs {
-		entries = append(entries, compare.NewEntry(run, ""))
+		entries = append(entries, compare.NewEntry(run.Whole(), ""))
 	}
 	return compare.NewHistory(entries)
 }
@@ -72,10 +72,10 @@ func TestGateInReports(t *testing.T) {
 			history := historyOf(tt.history...)
 			var run *results.Run
 			for _, next := range tt.measured {
-				history.Apply(next, run)
+				history.Apply(next.Whole(), run.Whole())
 				run = next
 			}
-			check := OfCheck(run)
+			check := OfCheck(run.Whole())
 			checkMarks(t, check)
 			g := group("gp3", run)
 			g.Gate = run.Gate
@@ -107,8 +107,8 @@ func TestTrend(t *testing.T) {
 		night(t, "gp3", 0, 1), disturbed(night(t, "gp3", 1, 1)), night(t, "gp3", 2, 0.5), night(t, "gp3", 3, 0.5), upgraded,
 		night(t, "<b>io2", 0, 1), night(t, "<b>io2", 1, 0.5),
 	}
-	historyOf(runs[0]).Apply(runs[2], nil)
-	historyOf(runs[0]).Apply(runs[3], runs[2])
+	historyOf(runs[0]).Apply(runs[2].Whole(), nil)
+	historyOf(runs[0]).Apply(runs[3].Whole(), runs[2].Whole())
 	trend := trendOf(runs...)
 	checkFormats(t, "trend", OfTrend(trend), TrendFormats)
 	if strings.Contains(output(t, OfTrend(trend), "html"), "<b>io2") {
@@ -132,7 +132,7 @@ func TestTrend(t *testing.T) {
 func trendOf(runs ...*results.Run) *compare.Trend {
 	var sources []compare.SavedRun
 	for _, run := range runs {
-		sources = append(sources, compare.NewSavedRun(run, ""))
+		sources = append(sources, compare.NewSavedRun(run.Whole(), ""))
 	}
 	return compare.NewTrend(sources, results.Tool{})
 }

@@ -45,14 +45,14 @@ func largestRun(t testing.TB) *results.Run {
 // TestPageSize keeps the largest page small enough to attach to a ticket.
 func TestPageSize(t *testing.T) {
 	t.Parallel()
-	got := output(t, OfCheck(largestRun(t)), "html")
+	got := output(t, OfCheck(largestRun(t).Whole()), "html")
 	if len(got) > maxPageBytes {
 		t.Errorf("the page has %d bytes, want at most %d", len(got), maxPageBytes)
 	}
 }
 
 func TestPageIsSelfContained(t *testing.T) {
-	got := output(t, OfCheck(passRun(t)), "html")
+	got := output(t, OfCheck(passRun(t).Whole()), "html")
 	checkContains(t, got, "uPlot", "The MIT License")
 	for _, outside := range []string{`src="http`, `href="http`, "@import", "url(http"} {
 		if strings.Contains(got, outside) {

@@ -63,7 +63,7 @@ func TestQuietGroupIsNotTested(t *testing.T) {
 	if got, want := quietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
 		t.Errorf("quietGroupsNotTested = %q, want %q", got, want)
 	}
-	checkContains(t, textOf(partOf(t, OfCheck(run), "What was not tested").Lines), "block write of tiny")
+	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "block write of tiny")
 }
 
 // A load that costs more on a newer release than the linked one gets a note, unless the user named a release.
@@ -93,7 +93,7 @@ func TestBurstCreditNote(t *testing.T) {
 		run := workloadRun(t)
 		failUnless(t, run, "block_write.max < 1ms", "Acks are late.")
 		run.Rounds.Readings(metrics.Backlog)[0].System.Device = &tt.device
-		notes := OfCheck(run).Summary.(summaryJSON).Notes
+		notes := OfCheck(run.Whole()).Summary.(summaryJSON).Notes
 		if got := strings.Contains(strings.Join(notes, " "), "burst credit"); got != tt.want {
 			t.Errorf("%s: the notes are %q, want one on burst credits: %v", tt.name, notes, tt.want)
 		}
@@ -111,7 +111,7 @@ func checkAssumes(t *testing.T, r Report, want string) {
 func TestAssumptionsAreBesideTheAnswer(t *testing.T) {
 	run := complete(workloadRun(t))
 	run.Assumptions = []string{"no consumers on ORDERS"}
-	checkAssumes(t, OfCheck(run), "consumers on ORDERS")
+	checkAssumes(t, OfCheck(run.Whole()), "consumers on ORDERS")
 
 	plan := planRun(t)
 	plan.Check.Assumptions = run.Assumptions
@@ -137,12 +137,12 @@ func TestAssumedMemoryIsBesideTheAnswer(t *testing.T) {
 	if memory == 0 {
 		t.Fatal("the verdict does not depend on the memory")
 	}
-	checkAssumes(t, OfCheck(run), memory.Human())
+	checkAssumes(t, OfCheck(run.Whole()), memory.Human())
 
 	needsNoCache := withMemory(true, 2e9)
 	needsNoCache.Workload = needsNoCache.Workload.At(workload.Scenario{Rate: 0.01})
 	for name, run := range map[string]*results.Run{"stated": withMemory(false, slow), "not needed": needsNoCache} {
-		if got := valueOf(OfCheck(run).Answer, "Assumes"); got != "" {
+		if got := valueOf(OfCheck(run.Whole()).Answer, "Assumes"); got != "" {
 			t.Errorf("the memory is %s, but the answer assumes: %s", name, got)
 		}
 	}
@@ -150,21 +150,21 @@ func TestAssumedMemoryIsBesideTheAnswer(t *testing.T) {
 
 // What a round recorded about its values reaches the reader.
 func TestWarningOfRoundIsQuoted(t *testing.T) {
-	checkContains(t, textOf(partOf(t, OfCheck(inconclusiveRun(t)), "More notes").Lines), "the first round was cold")
+	checkContains(t, textOf(partOf(t, OfCheck(inconclusiveRun(t).Whole()), "More notes").Lines), "the first round was cold")
 }
 
 // With a known size the report has the time of a full scan, and without one it lists that as not tested.
 func TestFullScan(t *testing.T) {
 	run := workloadRun(t)
-	checkContains(t, textOf(partOf(t, OfCheck(run), "What was not tested").Lines), "full scans")
+	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "full scans")
 
 	run.Workload.Streams[0].Stored = units.Size(90e9)
 	runtest.AddScalar(run, metrics.FullScan, 840)
-	checkContains(t, textOf(partOf(t, OfCheck(run), "More notes").Lines), "840 s")
+	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "More notes").Lines), "840 s")
 }
 
 func TestUncoveredSettingIsNotTested(t *testing.T) {
 	run := workloadRun(t)
 	run.Workload.Streams[0].NotCovered = []string{"mirror"}
-	checkContains(t, textOf(partOf(t, OfCheck(run), "What was not tested").Lines), "mirror")
+	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "mirror")
 }

@@ -26,7 +26,7 @@ func TestReportSaysWhatRan(t *testing.T) {
 	bench.Workload.Server.Version = "2.12.4"
 
 	onlyTheAnswer := map[string]bool{"brief": true, "github": true}
-	for _, file := range []results.File{{Check: check}, {Plan: plan}, {Bench: bench}} {
+	for _, file := range []results.File{{Check: check.Whole()}, {Plan: plan}, {Bench: bench}} {
 		r := OfFile(file)
 		for _, format := range formatsOf(file) {
 			if onlyTheAnswer[format] {
@@ -59,11 +59,11 @@ func TestComparisonsHaveDates(t *testing.T) {
 func TestHeaderQualifiesConcurrency(t *testing.T) {
 	run := passRun(t)
 	run.Concurrency = 1
-	if got := textOf(OfCheck(run).Scope); strings.Contains(got, "concurrency") {
+	if got := textOf(OfCheck(run.Whole()).Scope); strings.Contains(got, "concurrency") {
 		t.Errorf("the header mentions the default concurrency:\n%s", got)
 	}
 	run.Concurrency = 8
-	checkContains(t, textOf(OfCheck(run).Scope), "single operations timed at concurrency 8")
+	checkContains(t, textOf(OfCheck(run.Whole()).Scope), "single operations timed at concurrency 8")
 }
 
 func TestGateSaysThatAForkIsNoBaseline(t *testing.T) {

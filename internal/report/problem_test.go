@@ -22,7 +22,7 @@ import (
 // addCheck adds the answer of a check, after asserting that its marks and its effects agree with it.
 func (a *answers) addCheck(t *testing.T, name string, run *results.Run) {
 	t.Helper()
-	r := OfCheck(run)
+	r := OfCheck(run.Whole())
 	checkVerdict(t, r)
 	a.add(t, name, r)
 }
@@ -224,7 +224,7 @@ func TestEveryIncidentIsDescribed(t *testing.T) {
 	} {
 		for _, run := range []*results.Run{complete(passRun(t)), runningClusterRun(t)} {
 			run.Incidents = []results.Incident{{Kind: kind, Detail: "the detail"}}
-			r := OfCheck(run)
+			r := OfCheck(run.Whole())
 			checkVerdict(t, r)
 			title := evaluate.CheckOf(string(kind)).Title
 			c := checkNamed(t, r, title)
@@ -237,7 +237,7 @@ func TestEveryIncidentIsDescribed(t *testing.T) {
 }
 
 func TestBurstableVolumeNamesEachType(t *testing.T) {
-	r := OfCheck(burstingRun(t))
+	r := OfCheck(burstingRun(t).Whole())
 	types := r.Summary.(summaryJSON).Volume.PossibleTypes
 	if r.Status != "inconclusive" || len(types) < 2 {
 		t.Fatalf("the verdict is %s, with the types %v", r.Status, types)
@@ -276,7 +276,7 @@ func TestFixKeepsTheVendor(t *testing.T) {
 		run := shortRun(t, 150, 500e6)
 		run.VolumeType = &results.VolumeType{Name: name}
 		vendor, _, _ := strings.Cut(current.Title, " ")
-		checkContains(t, valueOf(OfCheck(run).Answer, "Fix"), "such as "+vendor)
+		checkContains(t, valueOf(OfCheck(run.Whole()).Answer, "Fix"), "such as "+vendor)
 	}
 }
 

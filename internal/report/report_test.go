@@ -127,7 +127,7 @@ func TestWriteError(t *testing.T) {
 			t.Errorf("pdf of %s: error = %v, want one that names the format", r.Title, err)
 		}
 	}
-	check(OfCheck(passRun(t)), CheckFormats)
+	check(OfCheck(passRun(t).Whole()), CheckFormats)
 	check(ofPlan(planRun(t)), PlanFormats)
 	check(ofBench(matrixRun(t)), BenchFormats)
 	check(OfComparison(rankingOfAll(t)), ComparisonFormats)
@@ -149,7 +149,7 @@ func TestUserTextIsEscaped(t *testing.T) {
 			measurements[i].Scope = text
 		}
 	}
-	r := OfCheck(run)
+	r := OfCheck(run.Whole())
 	for format, unescaped := range map[string]string{
 		"text":     `(?m)\x1b|\r|^\s*::|##\[`,
 		"markdown": `(?m)\x1b|\r|^\s*::|##\[|<img|@team|^# x|\*b\*|[^\\]\|` + "`a",
@@ -169,7 +169,7 @@ func TestUserTextIsEscaped(t *testing.T) {
 
 func TestLogRoundTrip(t *testing.T) {
 	run := passRun(t)
-	r := OfCheck(run)
+	r := OfCheck(run.Whole())
 	log := output(t, r, "log")
 	if !strings.HasPrefix(log, output(t, r, "text")) {
 		t.Errorf("the log does not begin with the report:\n%s", log)

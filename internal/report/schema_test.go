@@ -72,7 +72,7 @@ func TestRecordedFilesMatchSchema(t *testing.T) {
 
 func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
-	data := []byte(output(t, OfCheck(complete(passRun(t))), "json"))
+	data := []byte(output(t, OfCheck(complete(passRun(t)).Whole()), "json"))
 	for name, change := range map[string][2]string{
 		"wrong schema version":       {`"schema": 5`, `"schema": 1`},
 		"threshold without a level":  {`"fail": `, `"source": `},

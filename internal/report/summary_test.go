@@ -12,7 +12,7 @@ import (
 )
 
 func TestSummaryJSON(t *testing.T) {
-	data := output(t, OfCheck(corpusRun(t, "stall-5s")), "summary")
+	data := output(t, OfCheck(corpusRun(t, "stall-5s").Whole()), "summary")
 	var got struct {
 		Verdict    string
 		Metrics    map[string]json.RawMessage
@@ -63,7 +63,7 @@ func TestSummaryJSON(t *testing.T) {
 }
 
 func TestSummaryOfGroups(t *testing.T) {
-	s := OfCheck(groupsRun(t)).Summary.(summaryJSON)
+	s := OfCheck(groupsRun(t).Whole()).Summary.(summaryJSON)
 	checkContains(t, s.Cause, "(jobs)")
 	outcomes := map[string]evaluate.Outcome{}
 	for _, threshold := range s.Thresholds {

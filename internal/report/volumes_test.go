@@ -49,7 +49,7 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 		"ample pool": {runtest.Pool(t, ampleRates), []string{"PASS These volumes can", "The volumes share a limit on IOPS"}},
 		"lost host":  {lost, []string{"INCONCLUSIVE The host of a volume was lost", "On nats-1:/data"}},
 	} {
-		t.Run(name, func(t *testing.T) { checkContains(t, output(t, OfCheck(tt.run), "brief"), tt.want...) })
+		t.Run(name, func(t *testing.T) { checkContains(t, output(t, OfCheck(tt.run.Whole()), "brief"), tt.want...) })
 	}
 }
 
@@ -57,11 +57,11 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 func TestFixOfSharedLimitSuffices(t *testing.T) {
 	run := poolRun(t)
 	worst := evaluate.WorstVolume(run)
-	short := capacity.SharedShortages(worst, evaluate.Run(worst).Problems()[0], evaluate.CombinedCapacities(run))
+	short := capacity.SharedShortages(worst, evaluate.Run(worst).Problems()[0], evaluate.CombinedCapacities(run.Whole()))
 	if len(short) != 1 || short[0].Metric != metrics.IOPSUtilization {
 		t.Fatalf("the shortages are %+v", short)
 	}
-	checkContains(t, output(t, OfCheck(run), "brief"), "Give the backend "+formatCount(short[0].Required)+" IOPS")
+	checkContains(t, output(t, OfCheck(run.Whole()), "brief"), "Give the backend "+formatCount(short[0].Required)+" IOPS")
 	fixed := runtest.Pool(t, runtest.Rates{IOPS: short[0].Required, Throughput: poolRates.Throughput})
 	if got := evaluate.Run(fixed).Status; got != results.Pass {
 		t.Errorf("with %.0f IOPS, the verdict is %s", short[0].Required, got)
@@ -69,7 +69,7 @@ func TestFixOfSharedLimitSuffices(t *testing.T) {
 }
 
 func TestExportsHaveEveryVolume(t *testing.T) {
-	r := OfCheck(unevenRun(t))
+	r := OfCheck(unevenRun(t).Whole())
 	var summary struct {
 		Verdict  string
 		Volumes  []struct{ Name, Verdict string }
@@ -109,7 +109,7 @@ func TestAnswerOnOneOfSeveralServers(t *testing.T) {
 	} {
 		run := runtest.Limited(t, poolRates)
 		run.Volume.Device = system.Device{Name: "disk", Kind: kind, ThrottlesWriteback: true}
-		r := OfCheck(run)
+		r := OfCheck(run.Whole())
 		checkContains(t, output(t, r, "brief"), want...)
 		checkVerdict(t, r)
 		if exitsZero := r.Effect(page.Options{WarningsFail: true}) == page.NoEffect; exitsZero != (kind != "iSCSI disk") {

@@ -43,7 +43,7 @@ func encodeFile(t testing.TB, name string, file results.File) []byte {
 // encode returns the result file of a check, with its verdict.
 func encode(t testing.TB, name string, run *results.Run) []byte {
 	t.Helper()
-	return encodeFile(t, name, results.File{Check: run, Verdict: new(evaluate.Run(run).Status), Rules: evaluate.Rules})
+	return encodeFile(t, name, results.File{Check: run.Whole(), Verdict: new(evaluate.Run(run).Status), Rules: evaluate.Rules})
 }
 
 // benchRun is a small benchmark with a knee.
@@ -65,7 +65,7 @@ func TestRoundTrip(t *testing.T) {
 	check := fullRun(t)
 	check.Workload.Streams = append(check.Workload.Streams, workload.StreamGroup{Name: "kv", Count: 1, Replicas: 1})
 	check.Gate = &results.Gate{Status: results.Fail, Changes: []results.Change{{ID: "fsync.p50"}}}
-	for _, want := range []results.File{{Check: check}, {Plan: planRun(t)}, {Bench: benchRun()}} {
+	for _, want := range []results.File{{Check: check.Whole()}, {Plan: planRun(t)}, {Bench: benchRun()}} {
 		want.Rules = evaluate.Rules
 		for _, name := range []string{"run.json", "run.json.zst"} {
 			data := encodeFile(t, name, want)

@@ -14,11 +14,11 @@ import (
 func TestFromLog(t *testing.T) {
 	one, two := fullRun(t), runOf(t, nil)
 	two.ID = "second"
-	first, err := results.File{Check: one}.EncodeLog()
+	first, err := results.File{Check: one.Whole()}.EncodeLog()
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := results.File{Check: two}.EncodeLog()
+	second, err := results.File{Check: two.Whole()}.EncodeLog()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func interleaveLines(a, b string) string {
 }
 
 func FuzzFromLog(f *testing.F) {
-	text, err := results.File{Check: runOf(f, nil)}.EncodeLog()
+	text, err := results.File{Check: runOf(f, nil).Whole()}.EncodeLog()
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func history(t *testing.T, nights int, classes ...string) string {
 			}
 			run.ID = fmt.Sprint(class, night)
 			run.Started = run.Started.AddDate(0, 0, night)
-			data, err := results.File{Check: &run}.Encode()
+			data, err := results.File{Check: run.Whole()}.Encode()
 			if err == nil {
 				err = os.WriteFile(filepath.Join(dir, run.ID+".json"), data, 0o600)
 			}

@@ -92,7 +92,7 @@ func TestImage(t *testing.T) {
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%d results in the log, %v:\n%s", len(found), err, o.Stdout)
 	}
-	if found[0].Err != nil || len(found[0].Run.Rounds) == 0 {
+	if found[0].Err != nil || len(found[0].Run.Volumes[0].Rounds) == 0 {
 		t.Errorf("nothing was measured (%v):\n%s", found[0].Err, o.Stdout)
 	}
 	if verdict, err := os.ReadFile(message); err != nil || len(verdict) == 0 {

@@ -49,7 +49,7 @@ func countedTime(r measure.Reading) (from, to time.Time) {
 }
 
 // startSpreads returns, for each round that measured a metric, by how much its countedTime differs between the volumes.
-func startSpreads(run *results.Run, metric metrics.Metric) (spreads []time.Duration) {
+func startSpreads(run *results.Check, metric metrics.Metric) (spreads []time.Duration) {
 	spread := func(times []time.Time) time.Duration {
 		return slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare))
 	}

@@ -75,7 +75,7 @@ func (w *workflow) queue(class string, speeds ...float64) {
 		w.hours++
 		run := runtest.Night(w.t, repositoryRoot, class, w.hours, speed)
 		run.Profile.Version += w.profileVersion
-		log, err := report.FileOf(run).EncodeLog()
+		log, err := report.FileOf(run.Whole()).EncodeLog()
 		w.must(err)
 		w.must(os.WriteFile(filepath.Join(dir, run.ID), log, 0o644))
 	}

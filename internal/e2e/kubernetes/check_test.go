@@ -119,8 +119,8 @@ func TestServers(t *testing.T) {
 	requireEmpty(t, namespace)
 
 	run := readRun(t, dir, pool)
-	if len(run.Volumes) != 3 || run.Labels["storage-class"] != pool {
-		t.Errorf("the run has %d volumes and the labels %v, want three volumes of %s", len(run.Volumes), run.Labels, pool)
+	if len(run.File.Check.Volumes) != 3 || run.Labels["storage-class"] != pool {
+		t.Errorf("the run has %d volumes and the labels %v, want three volumes of %s", len(run.File.Check.Volumes), run.Labels, pool)
 	}
 }
 

@@ -91,13 +91,13 @@ func alertOfCheck(verb string, own labels) []alert {
 
 func TestAlertsNameTheCause(t *testing.T) {
 	slowFsync := sample(t, "check")
-	slowFsync.Check.Thresholds = append(slowFsync.Check.Thresholds, runtest.Threshold(t, "fsync.max < 1us", "warn"))
+	slowFsync.Check.Volumes[0].Thresholds = append(slowFsync.Check.Volumes[0].Thresholds, runtest.Threshold(t, "fsync.max < 1us", "warn"))
 	failedBench := sample(t, "bench")
 	failedBench.Bench.Incidents = []results.Incident{{Kind: results.VolumeError}}
 	starvedBench := sample(t, "bench")
 	starvedBench.Bench.Incidents = []results.Incident{{Kind: results.OutOfMemory}}
 	regressed := sample(t, "check")
-	regressed.Check.Gate = &results.Gate{
+	regressed.Check.Volumes[0].Gate = &results.Gate{
 		Status: results.Fail, Baseline: results.Baseline{Good: 1},
 		Changes: []results.Change{
 			{Name: "write_throughput", Base: 400, New: 100, Outcome: results.Regressed},

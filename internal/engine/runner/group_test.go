@@ -51,10 +51,10 @@ func TestGroupRunsEveryRoundEverywhere(t *testing.T) {
 	iops := ProbeStep{Name: "iops", Probe: &probes.WriteIOPS{}, Rounds: 3, Duration: 20 * time.Millisecond, Saturates: true}
 	rec, err := r.Run(t.Context(), append(smallSteps(), iops))
 	must(t, err)
-	if len(rec.Volumes) != 3 || len(rec.Incidents)+len(rec.Rounds) > 0 {
-		t.Fatalf("%d volumes, incidents %+v", len(rec.Volumes), rec.Incidents)
+	if len(rec.Members) != 3 || len(rec.Incidents)+len(rec.Rounds) > 0 {
+		t.Fatalf("%d volumes, incidents %+v", len(rec.Members), rec.Incidents)
 	}
-	for i, v := range rec.Volumes {
+	for i, v := range rec.Members {
 		syncs := len(v.Rounds.Readings(metrics.DirSync))
 		together := len(v.Rounds.Readings(metrics.WriteIOPS))
 		alone := len(v.Alone.Readings(metrics.WriteIOPS))

@@ -45,7 +45,7 @@ func TestFitSteps(t *testing.T) {
 		r := newTestSession(Runner{Reserve: Reserve{Bytes: reserve}}, "/disk", catchupStep(shrink))
 		r.result.Volume.AvailableBytes = usable + reserve
 		before := r.primary().need.Bytes
-		r.fitSteps(Limits(r.result, r.Reserve))
+		r.fitSteps(Limits(&r.result.Recording, r.Reserve))
 		after, notes := r.primary().need.Bytes, r.result.Notes
 		if !shrink {
 			if after != before || len(notes) > 0 {

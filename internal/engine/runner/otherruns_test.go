@@ -22,7 +22,7 @@ func TestWaitForOtherRunEnds(t *testing.T) {
 		other := volume.OtherRun{Marker: volume.Marker{RunID: "stuck"}, Handle: handle}
 		starts := 0
 		begin := time.Now()
-		_, err := Runner{MaxWait: time.Minute}.runAlone(t.Context(), func() (*results.Recording, error) {
+		_, err := Runner{MaxWait: time.Minute}.runAlone(t.Context(), func() (*Result, error) {
 			starts++
 			return nil, &busyError{"/data", []volume.OtherRun{other}}
 		})

@@ -29,7 +29,7 @@ func (r *session) preflight(ctx context.Context) error {
 			return err
 		}
 	}
-	r.fitSteps(Limits(r.result, r.Reserve))
+	r.fitSteps(Limits(&r.result.Recording, r.Reserve))
 	// The step with the most parallel I/O needs the highest limits. It comes first, so that the advice suffices for all.
 	widestFirst := slices.SortedFunc(slices.Values(r.steps), func(a, b *step) int {
 		return cmp.Compare(b.Probe.Info().ParallelIO, a.Probe.Info().ParallelIO)

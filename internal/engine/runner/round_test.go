@@ -162,7 +162,7 @@ func TestRoundErrors(t *testing.T) {
 					return test.err
 				}
 				r.schedule(t.Context())
-				run := &results.Run{Recording: *r.recording(), Thresholds: []profiles.Threshold{threshold}}
+				run := &results.Run{Recording: r.recording().Recording, Thresholds: []profiles.Threshold{threshold}}
 				if len(run.Incidents) == 0 || run.Incidents[0].Kind != test.incident {
 					t.Errorf("incidents %+v, want %s", run.Incidents, test.incident)
 				}

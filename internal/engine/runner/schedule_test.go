@@ -100,7 +100,7 @@ func TestTimeLimit(t *testing.T) {
 func TestFailFast(t *testing.T) {
 	for certainAfter := range 8 {
 		done := 0
-		failed := func(*results.Recording) (bool, string) { return done >= certainAfter, "" }
+		failed := func(*Result) (bool, string) { return done >= certainAfter, "" }
 		r, rounds := simulate(t, Runner{TimeLimit: time.Hour, Failed: failed}, scheduleSteps(), func(*step) error {
 			done++
 			return nil
@@ -113,7 +113,7 @@ func TestFailFast(t *testing.T) {
 
 // A suspected failure is settled before a long step starts, and with no more than the planned rounds.
 func TestSuspectedFailureComesFirst(t *testing.T) {
-	failed := func(*results.Recording) (bool, string) { return false, "first" }
+	failed := func(*Result) (bool, string) { return false, "first" }
 	_, rounds := simulate(t, Runner{TimeLimit: time.Hour, Failed: failed}, scheduleSteps(), nil)
 	if want := []string{"first", "first", "first", "long", "last", "last", "last"}; !slices.Equal(rounds, want) {
 		t.Errorf("rounds %q, want %q", rounds, want)
@@ -125,7 +125,7 @@ func TestUndecidedStepIsRepeated(t *testing.T) {
 	twoMore := planned + 2*scheduleSteps()[1].roundTime(1)
 	for limit, want := range map[time.Duration]int{time.Hour: 8, twoMore: 5} {
 		calls := 0
-		undecided := func(*results.Recording) []string {
+		undecided := func(*Result) []string {
 			calls++
 			if calls > 5 {
 				return nil

@@ -46,7 +46,7 @@ var settingsOfRows = []string{"server.cipher", "server.max_concurrent_io", "stre
 // NewSavedBench returns the source for a benchmark saved in file. Its Run has only the recording and the workload,
 // which is enough to group it by volume.
 func NewSavedBench(b *results.Bench, file string) SavedRun {
-	s := NewSavedRun(&results.Run{Recording: b.Recording, Workload: b.Workload}, file)
+	s := NewSavedRun((&results.Run{Recording: b.Recording, Workload: b.Workload}).Whole(), file)
 	s.Bench = b
 	s.Failure = b.Failure()
 	return s

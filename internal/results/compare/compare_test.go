@@ -42,7 +42,7 @@ func newRun(t *testing.T, id string, latencies []time.Duration, edits ...func(*r
 
 func sources(runs ...*results.Run) (all []SavedRun) {
 	for _, run := range runs {
-		all = append(all, NewSavedRun(run, run.ID+".json"))
+		all = append(all, NewSavedRun(run.Whole(), run.ID+".json"))
 	}
 	return all
 }

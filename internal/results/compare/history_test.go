@@ -36,7 +36,7 @@ func (n *nightly) measure(speed float64, edits ...func(*results.Run)) *results.R
 func (n *nightly) history() *History {
 	var entries []Entry
 	for _, run := range slices.Backward(n.runs) { // the order of the files does not matter
-		entries = append(entries, NewEntry(run, ""))
+		entries = append(entries, NewEntry(run.Whole(), ""))
 	}
 	return NewHistory(entries)
 }
@@ -45,11 +45,11 @@ func (n *nightly) history() *History {
 func (n *nightly) night(speed float64, edits ...func(*results.Run)) *results.Run {
 	history := n.history()
 	first := n.measure(speed, edits...)
-	if !history.Apply(first, nil) {
+	if !history.Apply(first.Whole(), nil) {
 		return first
 	}
 	second := n.measure(speed, edits...)
-	history.Apply(second, first)
+	history.Apply(second.Whole(), first.Whole())
 	return second
 }
 
@@ -100,14 +100,14 @@ func TestSecondRun(t *testing.T) {
 		n.night(16)
 		history := n.history()
 		run := n.measure(test.first.speed, test.first.edits...)
-		if repeat := history.Apply(run, nil); repeat != (test.second != nil) {
+		if repeat := history.Apply(run.Whole(), nil); repeat != (test.second != nil) {
 			t.Errorf("%s: repeat = %v", test.name, repeat)
 			continue
 		}
 		if test.second != nil {
 			first := run
 			run = n.measure(test.second.speed, test.second.edits...)
-			if history.Apply(run, first) || run.Gate.FirstRun.ID != first.ID {
+			if history.Apply(run.Whole(), first.Whole()) || run.Gate.FirstRun.ID != first.ID {
 				t.Errorf("%s: the second run must be the last, and name the first: %+v", test.name, run.Gate)
 			}
 		}
@@ -123,7 +123,7 @@ func TestUnconfirmedRegressionIsInconclusive(t *testing.T) {
 	n.night(16)
 	history := n.history()
 	run := n.measure(7)
-	history.Apply(run, nil)
+	history.Apply(run.Whole(), nil)
 	if got := verdictOf(run); got != results.Inconclusive {
 		t.Errorf("got %s", got)
 	}
@@ -285,10 +285,10 @@ func TestValuesNeedTheSameLoad(t *testing.T) {
 		"fsync.p50":       func(run *results.Run) { run.Concurrency = 8 },
 		"block_write.p99": changeWorkload,
 	} {
-		history := NewHistory([]Entry{NewEntry(runtest.Night(t, "../../..", "gp3", 0, 1), "")})
+		history := NewHistory([]Entry{NewEntry(runtest.Night(t, "../../..", "gp3", 0, 1).Whole(), "")})
 		run := runtest.Night(t, "../../..", "gp3", 24, 1)
 		edit(run)
-		history.Apply(run, nil)
+		history.Apply(run.Whole(), nil)
 		if changes := run.Gate.Changes; len(changes) != 4 || indexOfChange(changes, omitted) >= 0 {
 			t.Errorf("got %+v, want every value but %s", changes, omitted)
 		}

@@ -19,8 +19,8 @@ func onNight(night int, run *results.Run) *results.Run {
 func TestHistoryOfVolumesTogether(t *testing.T) {
 	healthy := runtest.Volume{Alone: runtest.Rates{IOPS: 9000, Throughput: 900e6}}
 	slower := runtest.Volume{Alone: runtest.Rates{IOPS: 9000, Throughput: 120e6}}
-	together := NewEntry(onNight(0, runtest.Together(t, healthy, healthy, healthy)), "")
-	single := NewEntry(onNight(0, runtest.Limited(t, healthy.Alone)), "")
+	together := NewEntry(onNight(0, runtest.Together(t, healthy, healthy, healthy)).Whole(), "")
+	single := NewEntry(onNight(0, runtest.Limited(t, healthy.Alone)).Whole(), "")
 	for name, tt := range map[string]struct {
 		earlier             Entry
 		last                runtest.Volume
@@ -32,7 +32,7 @@ func TestHistoryOfVolumesTogether(t *testing.T) {
 		"after single volumes": {single, slower, false, false},
 	} {
 		run := onNight(1, runtest.Together(t, healthy, healthy, tt.last))
-		repeat := NewHistory([]Entry{tt.earlier}).Apply(run, nil)
+		repeat := NewHistory([]Entry{tt.earlier}).Apply(run.Whole(), nil)
 		if hasBaseline := run.Gate.Baseline.Good > 0; hasBaseline != tt.baseline || repeat != tt.regressed {
 			t.Errorf("%s: measures again: %t, with the gate %+v", name, repeat, run.Gate)
 		}
@@ -43,8 +43,8 @@ func TestVolumesTogetherRankAsTheirWorst(t *testing.T) {
 	fast := runtest.Volume{Alone: runtest.Rates{IOPS: 9000, Throughput: 900e6}}
 	slow := runtest.Volume{Alone: runtest.Rates{IOPS: 100, Throughput: 900e6}}
 	c, err := New([]Group{
-		{Name: "uneven", Runs: []SavedRun{NewSavedRun(onNight(0, runtest.Together(t, fast, fast, slow)), "")}},
-		{Name: "pool", Runs: []SavedRun{NewSavedRun(onNight(1, runtest.Pool(t, fast.Alone)), "")}},
+		{Name: "uneven", Runs: []SavedRun{NewSavedRun(onNight(0, runtest.Together(t, fast, fast, slow)).Whole(), "")}},
+		{Name: "pool", Runs: []SavedRun{NewSavedRun(onNight(1, runtest.Pool(t, fast.Alone)).Whole(), "")}},
 	}, Options{})
 	if err != nil || c.Recommended != "pool" || !c.Candidates[1].Fails() {
 		t.Errorf("got %+v, %v", c, err)

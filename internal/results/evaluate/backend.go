@@ -90,7 +90,8 @@ func BackendOf(run *results.Run) (system.Backend, string) {
 	hasNamedLimits := run.KnownType().IOPS > 0
 	// Some disks of EC2 and Azure look like those of any other hypervisor.
 	isCloudDisk := run.Host.Platform != "" && run.Disks().Vendor != ""
-	if backend == system.HiddenBackend && (hasNamedLimits || isCloudDisk) {
+	showsNothing := backend == system.HiddenBackend || kind == ""
+	if showsNothing && (hasNamedLimits || isCloudDisk) {
 		backend = system.OwnBackend
 	}
 	return backend, kind
@@ -143,8 +144,8 @@ func backendUtilizationEvidence(run *results.Run, f Finding) string {
 
 func pooledBackendEvidence(run *results.Run, _ Finding) string {
 	_, kind := BackendOf(run)
-	text := fmt.Sprintf("The volume is on pooled storage (%s), so the other servers may share the %s IOPS and %s that were measured",
-		kind, formatCount(SustainedCapacityOf(run, metrics.WriteIOPS).Value),
+	text := fmt.Sprintf("The volume may be on pooled storage (%s), so the other servers may share the %s IOPS and %s that were measured",
+		cmp.Or(kind, "its disks are not visible"), formatCount(SustainedCapacityOf(run, metrics.WriteIOPS).Value),
 		formatThroughput(SustainedCapacityOf(run, metrics.WriteThroughput).Value))
 	if need := ClusterNeedOf(run); need != nil {
 		text += ". " + need.String()

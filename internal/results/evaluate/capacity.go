@@ -30,9 +30,9 @@ func (c Capacity) measured() bool { return len(c.Readings) > 0 }
 // CapacityOf returns the capacity that the rounds of a metric show.
 func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
 	c := capacityOf(metric, rec.Rounds.Readings(metric))
-	// Several volumes at once may take all CPUs, but none of them can be faster than it is alone.
+	// Several volumes at once may take all CPUs. Those are not the limit of a volume that is no faster alone.
 	alone := capacityOf(metric, rec.Alone.Readings(metric))
-	if c.AtLeast && alone.measured() && !alone.AtLeast {
+	if c.AtLeast && alone.measured() && !alone.AtLeast && c.Value >= sharedFraction*alone.Value {
 		c.High = max(c.High, alone.High)
 		c.Readings = alone.Readings
 	}

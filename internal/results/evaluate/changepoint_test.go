@@ -231,7 +231,7 @@ func TestSlowdownWithinSchedulerTick(t *testing.T) {
 func TestChangePointIsNoEarlyFailure(t *testing.T) {
 	run := closedLoopRun(t, 5, slowBetween(25, never))
 	run.Thresholds = runOf(t, nil, "fsync.p50 < 10ms").Thresholds
-	if failure, _ := CertainFailure(run); failure || Run(run).Status != results.Fail {
+	if failure, _ := CertainFailure(run.Whole()); failure || Run(run).Status != results.Fail {
 		t.Errorf("early failure %v, verdict %v; want none, fail", failure, Run(run).Status)
 	}
 }

@@ -31,18 +31,18 @@ func TestCertainFailure(t *testing.T) {
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
 		run.Steps[0].Rounds = tt.planned
-		certain, suspect := CertainFailure(run)
+		certain, suspect := CertainFailure(run.Whole())
 		if certain != tt.certain || (suspect == run.Steps[0].Name) != tt.suspected {
 			t.Errorf("%s, %s: certain %v, suspect %q", tt.threshold, tt.name, certain, suspect)
 		}
 		run.Thresholds[0].Level = profiles.LevelWarn
-		if certain, suspect := CertainFailure(run); certain || suspect != "" {
+		if certain, suspect := CertainFailure(run.Whole()); certain || suspect != "" {
 			t.Errorf("%s, %s: a failure at level warn", tt.threshold, tt.name)
 		}
 	}
 	run := runOf(t, nil)
 	run.Volume.Durability.State = system.NotDurable
-	if certain, _ := CertainFailure(run); !certain {
+	if certain, _ := CertainFailure(run.Whole()); !certain {
 		t.Error("no certain failure of a volume that is not durable")
 	}
 }
@@ -66,7 +66,7 @@ func TestUndecidedSteps(t *testing.T) {
 			run := thresholdRun(t, tt.threshold, tt.rounds)
 			run.Steps[0].Rounds, run.Steps[0].Seconds = 1, 1
 			run.Thresholds[0].Level = level
-			if got := UndecidedSteps(run); len(got) != tt.want {
+			if got := UndecidedSteps(run.Whole()); len(got) != tt.want {
 				t.Errorf("%s at level %s: steps %q, want %d", tt.name, level, got, tt.want)
 			}
 		}

@@ -50,7 +50,7 @@ func TestThresholdsOnSustainedRates(t *testing.T) {
 			run := runWithIOPS(t, threshold, tt.rounds...)
 			f := Run(run).Findings[0]
 			iops := *ValueOf(run, metrics.WriteIOPS)
-			repeats := slices.Contains(UndecidedSteps(run), "write-iops")
+			repeats := slices.Contains(UndecidedSteps(run.Whole()), "write-iops")
 			if iops != tt.iops || f.Outcome != tt.outcome || f.Reason != tt.reason || repeats != tt.repeats {
 				t.Errorf("%s, %s: %v IOPS, %s (%s), repeats: %v; want %v, %s (%s), %v",
 					name, threshold, iops, f.Outcome, f.Reason, repeats, tt.iops, tt.outcome, tt.reason, tt.repeats)
@@ -74,7 +74,7 @@ func TestWarningGetsOneLongerSaturation(t *testing.T) {
 	for rounds, want := range map[int]int{1: 1, 2: 0} {
 		run := runWithIOPS(t, "iops_share < 100%", runtest.Repeat(rounds, closeCall)...)
 		run.Thresholds[0].Level = profiles.LevelWarn
-		if got := UndecidedSteps(run); len(got) != want {
+		if got := UndecidedSteps(run.Whole()); len(got) != want {
 			t.Errorf("after %d rounds, the steps %q are repeated", rounds, got)
 		}
 	}
@@ -84,7 +84,7 @@ func TestWarningGetsOneLongerSaturation(t *testing.T) {
 func TestWorstCaseGetsLongerSaturation(t *testing.T) {
 	run := runWithIOPS(t, "iops_share < 100%", runtest.Saturated(metrics.WriteIOPS, 2000, 2000, 2000))
 	run.Volume.FileSystem = "nfs4"
-	if got := UndecidedSteps(run); !Run(run).Has(RuleBackend) || !slices.Equal(got, []string{"write-iops"}) {
+	if got := UndecidedSteps(run.Whole()); !Run(run).Has(RuleBackend) || !slices.Equal(got, []string{"write-iops"}) {
 		t.Errorf("the steps %q are repeated for %+v", got, Run(run).Problems())
 	}
 }

@@ -43,7 +43,7 @@ func TestVolumesTogether(t *testing.T) {
 			separateDisks(t, fastRates, overloadedDisk, fastRates), results.Fail, SeparateLimits, SeparateLimits, []string{"nats-1:/data"},
 		},
 	} {
-		combined := CombinedCapacities(tt.run)
+		combined := CombinedCapacities(tt.run.Whole())
 		if got := Run(tt.run).Status; got != tt.want || len(combined) != 2 {
 			t.Fatalf("%s: %s with %d capacities, want %s", name, got, len(combined), tt.want)
 		}
@@ -95,7 +95,7 @@ func TestEveryVolumeCounts(t *testing.T) {
 			if got := Run(run).Status; got != tt.want || worst.Name != run.Volumes[position].Name {
 				t.Errorf("%s at %d: %s by %s, want %s", name, position, got, worst.Name, tt.want)
 			}
-			if certain, _ := CertainFailure(run); certain != (tt.want == results.Fail) {
+			if certain, _ := CertainFailure(run.Whole()); certain != (tt.want == results.Fail) {
 				t.Errorf("%s at %d: the failure is certain: %t", name, position, certain)
 			}
 		}

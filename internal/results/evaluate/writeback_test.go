@@ -19,7 +19,7 @@ import (
 func TestThroughputVerdicts(t *testing.T) {
 	throttled := system.Device{ThrottlesWriteback: true, QueueDepth: 128, MaxRequest: 1280 << 10}
 	longQueue := system.Device{QueueDepth: 128, MaxRequest: 1280 << 10}
-	shortQueue := system.Device{QueueDepth: 32, MaxRequest: 256 << 10}
+	shortQueue := system.Device{Kind: "loop device", QueueDepth: 32, MaxRequest: 256 << 10}
 	streams := func(count, replicas int, rate float64, size units.Size) workload.StreamGroup {
 		return workload.StreamGroup{Count: count, Replicas: replicas, Rate: rate, Size: size}
 	}
