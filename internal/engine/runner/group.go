@@ -68,12 +68,7 @@ func newGroup(config Runner, steps []ProbeStep) *group {
 func (g *group) run(ctx context.Context) (*results.Recording, error) {
 	done := make(chan struct{})
 	defer close(done)
-	for _, l := range g.Volumes {
-		if err := g.start(l, done); err != nil {
-			g.fail(err)
-			break
-		}
-	}
+	g.startAll(ctx, done)
 	g.await(ctx, isBusy)
 	if g.err == nil {
 		g.deadline = time.Now().Add(g.TimeLimit) // preconditioning does not count
@@ -95,35 +90,6 @@ func (g *group) run(ctx context.Context) (*results.Recording, error) {
 
 func isBusy(m *member) bool    { return m.busy }
 func isRunning(m *member) bool { return !m.ended }
-
-// start starts the member of a volume, and passes its messages to the inbox until done is closed.
-func (g *group) start(l Location, done <-chan struct{}) error {
-	in, err := newMemberInput(g.session, l)
-	if err != nil {
-		return err
-	}
-	m := &member{Location: l, busy: true, patience: int(connectTimeout / heartbeatInterval)}
-	m.recording.Name = m.name()
-	m.recording.Volume.Path = l.Dir
-	m.process, err = memberTask.Via(l.Command).Start(m.name(), in)
-	if err != nil {
-		return err
-	}
-	g.members = append(g.members, m)
-	deliver := func(message memberMessage) {
-		select {
-		case g.inbox <- message:
-		case <-done:
-		}
-	}
-	go func() {
-		for message := range m.process.Messages {
-			deliver(memberMessage{Message: message, from: m})
-		}
-		deliver(memberMessage{from: m, closed: true})
-	}()
-	return nil
-}
 
 // name returns the name of the member's volume.
 func (m *member) name() string { return cmp.Or(m.Name, m.recording.Volume.Path, m.Dir) }
@@ -349,23 +315,6 @@ func (g *group) end(m *member) {
 	m.busy = false
 	m.arrived = false
 	m.process.Stop(worker.ExitGrace)
-}
-
-// lose gives up a member that has died or fallen silent. What it has sent so far stays in the result.
-func (g *group) lose(m *member, cause error) {
-	g.end(m)
-	detail := fmt.Sprintf("storebench on its host was lost (%v). If the host has crashed, the next check or "+
-		"storebench clean on it removes the scratch directories in %s and %s",
-		cause, m.Dir, cmp.Or(g.MemoryDir, sharedMemoryDir))
-	if !g.anyRoundStarted() {
-		g.fail(fmt.Errorf("%s: %s", m.name(), detail))
-		return
-	}
-	incident := results.Incident{Kind: results.HostLost, At: m.recording.Ended, Detail: detail}
-	m.recording.Incidents = append(m.recording.Incidents, incident)
-	g.collect()
-	g.progress(Progress{Incident: true, Note: m.name() + ": " + detail})
-	g.haltAll()
 }
 
 // anyRoundStarted reports whether the opening of the volumes is over.
