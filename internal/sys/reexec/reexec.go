@@ -21,7 +21,8 @@ func Path() (string, error) {
 	if err != nil || runtime.GOOS != "linux" {
 		return path, nil
 	}
-	if named, err := os.Stat(path); err == nil && os.SameFile(named, self) {
+	// If the file was removed from /tmp, anybody can put a link to it in its place, and later change that link.
+	if named, err := os.Lstat(path); err == nil && os.SameFile(named, self) {
 		return path, nil
 	}
 	return selfExe, nil

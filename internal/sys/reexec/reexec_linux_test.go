@@ -18,6 +18,8 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(roleEnv) {
 	case "upgraded":
 		fmt.Print(replaceAndRerun())
+	case "linked":
+		fmt.Print(replaceWithLink())
 	case "again":
 		fmt.Print("the same program")
 	default:
@@ -46,7 +48,22 @@ func replaceAndRerun() string {
 	return fmt.Sprint(string(out), err)
 }
 
-// Path refers to the running program after its file is replaced.
+// replaceWithLink replaces this program's file with a link to the running program, and returns Path.
+func replaceWithLink() string {
+	path, err := reexec.Path()
+	if err == nil {
+		err = os.Remove(path)
+	}
+	if err == nil {
+		err = os.Symlink("/proc/self/exe", path)
+	}
+	if err == nil {
+		path, err = reexec.Path()
+	}
+	return fmt.Sprint(path, " ", err)
+}
+
+// Path refers to the running program after its file is replaced, and not through a link that somebody could change.
 func TestPathAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	self, err := reexec.Path()
@@ -57,14 +74,16 @@ func TestPathAfterUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(path, file, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(path)
-	cmd.Env = []string{roleEnv + "=upgraded"}
-	out, err := cmd.CombinedOutput()
-	if want := "the same program<nil>"; err != nil || strings.TrimSpace(string(out)) != want {
-		t.Errorf("output = %q, %v; want %q", out, err, want)
+	for role, want := range map[string]string{"upgraded": "the same program<nil>", "linked": "/proc/self/exe <nil>"} {
+		path := filepath.Join(t.TempDir(), "program")
+		if err := os.WriteFile(path, file, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		cmd := exec.Command(path)
+		cmd.Env = []string{roleEnv + "=" + role}
+		out, err := cmd.CombinedOutput()
+		if err != nil || strings.TrimSpace(string(out)) != want {
+			t.Errorf("output = %q, %v; want %q", out, err, want)
+		}
 	}
 }
