@@ -124,6 +124,12 @@ linters:
             - { pkg: storebench/internal/profiles, desc: the runner does not know what a run is for }
             - { pkg: storebench/internal/results/evaluate, desc: the runner does not know what a run is for }
             - { pkg: storebench/internal/results/compare, desc: the runner does not know what a run is for }
+        ssh:
+          list-mode: lax
+          files: ["**/internal/engine/ssh/*.go", "!$test"]
+          allow: [storebench/internal/engine/worker, storebench/internal/sys/reexec, storebench/internal/text]
+          deny:
+            - { pkg: storebench, desc: "ssh starts a program on a host, and knows nothing of runs" }
         results:
           list-mode: lax
           files: ["**/internal/results/**", "!$test"]

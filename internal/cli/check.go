@@ -21,6 +21,7 @@ import (
 type checkFlags struct {
 	runFlags
 	login loginFlags
+	ssh   sshFlags
 
 	// What runs, and under which conditions.
 	only         []string // --probe
@@ -46,7 +47,7 @@ func (f *checkFlags) command() *cobra.Command {
 		Short: "Check whether a volume or a running cluster can sustain a workload",
 		Long: `Run a JetStream workload on the volume of DIR, or on a running cluster, and
 print latencies and a verdict. It takes about 70 s, and needs no root. Several
-DIRs or ssh://HOST/DIR, one per server, run together. Guide: docs/check.md
+DIRs or HOST:/DIR (ssh, --sudo), one per server, run together: docs/check.md
 Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 		Example: `  storebench check /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100
   storebench check nats://nats:4222 --threshold 'publish_ack.p99<50ms'`,
@@ -61,6 +62,8 @@ Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 	f.volumeType.addTo(cmd)
 	f.addStepFlags(cmd)
 	f.addGateFlags(cmd)
+	f.ssh.addTo(cmd)
+	markRare(cmd, "sudo", "remote-binary")
 	f.login.addTo(cmd)
 	cmd.Flags().Lookup("creds").Usage = "credentials `FILE` for nats://HOST (default: $NATS_CREDS) " +
 		"and for --workload-from"
@@ -145,14 +148,11 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 
 // requestFor returns the request for the target in args: a directory, several volumes, or a running cluster.
 func (f *checkFlags) requestFor(cmd *cobra.Command, args []string) (req engine.Request, forCluster bool, err error) {
-	if namesVolumes(args) {
-		volumes, err := parseVolumes(args)
-		if err == nil {
-			err = rejectLoginFlags(cmd, "creds")
-		}
-		if err == nil {
-			req, err = f.volumesRequest(cmd, volumes)
-		}
+	if namesVolumes(cmd.Context(), args) {
+		req, err = f.requestForAddresses(cmd, args)
+		return req, false, err
+	}
+	if err := rejectSSHFlags(cmd); err != nil {
 		return req, false, err
 	}
 	forCluster, err = f.login.selectsCluster(cmd, args, "creds")

@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"regexp"
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
@@ -11,51 +8,26 @@ import (
 	"storebench/internal/profiles/workload"
 )
 
-const sshScheme = "ssh://"
-
-// sshAddress matches [USER@]HOST[:PORT]. Neither the user nor the host can look like an option, or has a character that
-// a shell would interpret in the ProxyCommand of the user's ssh.
-var sshAddress = regexp.MustCompile(`^(?:\w[\w.-]*@)?((?:\w[\w.-]*|\[[[:xdigit:]:.]+\])(?::\d+)?)$`)
-
-// namesVolumes reports whether the arguments of check are several volumes, or one on another host.
-func namesVolumes(args []string) bool {
-	return len(args) > 1 || len(args) == 1 && strings.HasPrefix(args[0], sshScheme)
-}
-
-// parseVolumes parses directories and ssh://HOST/DIR. Its errors quote no argument, which may have a password.
-func parseVolumes(args []string) (volumes []runner.Location, _ error) {
+// requestForAddresses returns the request for a check of the volumes in args.
+func (f *checkFlags) requestForAddresses(cmd *cobra.Command, args []string) (req engine.Request, _ error) {
 	if len(args) > workload.MaxServers {
-		return nil, usagef("%d volumes are more than the limit of %d", len(args), workload.MaxServers)
+		return req, usagef("%d volumes are more than the limit of %d", len(args), workload.MaxServers)
 	}
-	for i, arg := range args {
-		rest, isRemote := strings.CutPrefix(arg, sshScheme)
-		address, dir, hasDir := strings.Cut(rest, "/")
-		match := sshAddress.FindStringSubmatch(address)
-		switch {
-		case arg == "", !isRemote && strings.Contains(arg, "://"):
-			return nil, usagef("volume %d: expected a directory or ssh://HOST/DIR; a running cluster is checked by itself", i+1)
-		case !isRemote:
-			volumes = append(volumes, runner.Location{Dir: arg})
-		case match == nil, !hasDir:
-			return nil, usagef("volume %d: expected ssh://[USER@]HOST[:PORT]/DIR, without a password", i+1)
-		default:
-			volumes = append(volumes, runner.Location{Name: match[1] + ":/" + dir, Dir: "/" + dir, Command: sshCommand(address)})
-		}
+	volumes, err := f.ssh.parseVolumes(cmd, args, f.out.quiet)
+	if err != nil {
+		return req, err
 	}
-	return volumes, nil
-}
-
-// sshCommand returns the command that runs storebench at an address. It cannot ask for a password, because several
-// run at once.
-func sshCommand(address string) []string {
-	return []string{"ssh", "-T", "-o", "BatchMode=yes", "-o", "LogLevel=ERROR", sshScheme + address, "storebench"}
+	if err := rejectLoginFlags(cmd, "creds"); err != nil {
+		return req, err
+	}
+	return f.volumesRequest(cmd, volumes)
 }
 
 // volumesRequest returns the request for a check of a volume for each server. It contacts their hosts, whose CPUs and
 // memory take the place of this machine's in the defaults of the workload.
 func (f *checkFlags) volumesRequest(cmd *cobra.Command, volumes []runner.Location) (req engine.Request, err error) {
 	for _, v := range volumes {
-		if v.Command != nil && f.natsServer != "" {
+		if v.IsRemote() && f.natsServer != "" {
 			return req, usagef("--nats-server names a file of this machine: for other hosts, use --server-version")
 		}
 	}

@@ -1,26 +1,62 @@
 package cli
 
 import (
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+
+	"storebench/internal/engine/ssh"
 )
 
 func TestParseVolumes(t *testing.T) {
-	const path = "/my data/$(reboot);'%41?#"
-	volumes, err := parseVolumes([]string{"ssh://ops@nats-0:2222" + path, "ssh://[::1]/data", "a dir"})
-	if err != nil {
+	if runtime.GOOS == "windows" {
+		t.Skip("a file name cannot have a colon")
+	}
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("local:/data", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	remote := volumes[0]
-	if remote.Name != "nats-0:2222:"+path || remote.Dir != path || !slices.Contains(remote.Command, "ssh://ops@nats-0:2222") {
-		t.Errorf("got %+v", remote)
+	cmd := newCheck()
+	cmd.SetContext(t.Context())
+	for arg, want := range map[string]struct{ name, dir string }{
+		"ssh://ops@nats-0:2222/my data": {"nats-0:2222:/my data", "/my data"},
+		"ops@nats-0:/data":              {"nats-0:/data", "/data"},
+		"nats-0:~/data":                 {"nats-0:~/data", "./data"},
+		"local:/other":                  {"local:/other", "/other"},
+		"local:/data":                   {"", "local:/data"},
+		"./nats-0:/data":                {"", "./nats-0:/data"},
+		"a dir":                         {"", "a dir"},
+	} {
+		volumes, err := new(sshFlags).parseVolumes(cmd, []string{arg}, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := volumes[0]; got.Name != want.name || got.Dir != want.dir || got.IsRemote() != (want.name != "") {
+			t.Errorf("%s: got %+v, want %+v", arg, got, want)
+		}
 	}
-	if command := strings.Join(remote.Command, " "); strings.Contains(command, "reboot") {
-		t.Errorf("the path is in the command %s", command)
-	}
-	if volumes[1].Name != "[::1]:/data" || volumes[2].Dir != "a dir" || volumes[2].Command != nil {
-		t.Errorf("got %+v", volumes[1:])
+}
+
+func TestSSHFlagsThatAreRefused(t *testing.T) {
+	t.Setenv(ssh.CommandVariable, "false") // no case may get as far as a login
+	for args, want := range map[string]string{
+		". --sudo":                                    "applies only to a directory on another host",
+		". . . --sudo=nats":                           "applies only to a directory on another host",
+		"host:/data --sudo nats":                      "write --sudo=USER",
+		"host:/data --sudo=-s":                        "expected the name of a user",
+		"host:/data --sudo=":                          "expected the name of a user",
+		"host:/data --remote-binary absent":           "must be an unpacked storebench",
+		"host:/data --remote-binary check_volumes.go": "must be an unpacked storebench",
+		"user:secret@host:/data":                      "without a password",
+	} {
+		for _, command := range []string{"check", "clean"} {
+			_, err := executeRoot(t, strings.Fields(command+" "+args)...)
+			if exitCode(err) != exitUsage || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("%s %s: got %v, want a usage error with %q", command, args, err, want)
+			}
+		}
 	}
 }
 

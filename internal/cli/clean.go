@@ -1,28 +1,33 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine/remote"
 	"storebench/internal/engine/runner"
-	"storebench/internal/nats/monitor"
 	"storebench/internal/sys/volume"
 	"storebench/internal/text/escape"
 )
 
 // cleanFlags are the flags of clean.
-type cleanFlags struct{ login loginFlags }
+type cleanFlags struct {
+	login loginFlags
+	ssh   sshFlags
+}
 
 func newClean() *cobra.Command {
 	f := &cleanFlags{}
 	cmd := &cobra.Command{
-		Use:   "clean DIR | nats://HOST",
+		Use:   "clean DIR... | nats://HOST",
 		Short: "Remove the scratch directories or streams of killed runs",
 		Long: `Remove the scratch directories that killed runs left in DIR. DIR may also be a
-scratch directory itself.
+scratch directory itself, and may be on another host: HOST:/DIR or
+ssh://HOST/DIR, as for check. $STOREBENCH_SSH replaces the command ssh.
 
 A directory is removed only if it is named storebench-RUN, contains the marker
 file of that run, and no process of the run is alive. As root, this includes
@@ -36,48 +41,66 @@ With nats://HOST or --context, remove the streams that killed checks left in
 that account. They are recognized by their name, subject and metadata.`,
 		Example: `  storebench clean /var/lib/nats
   storebench clean /dev/shm
+  storebench clean --sudo=nats nats-0:/data nats-0:/dev/shm
   storebench clean nats://nats:4222
   storebench clean /var/lib/nats/storebench-20261222T101500Z-1a2b`,
-		Args: cobra.MaximumNArgs(1),
 		RunE: f.run,
 	}
+	f.ssh.addTo(cmd)
 	f.login.addTo(cmd)
 	return cmd
 }
 
 func (f *cleanFlags) run(cmd *cobra.Command, args []string) error {
-	forCluster, err := f.login.selectsCluster(cmd, args)
-	switch {
-	case err != nil:
-		return err
-	case forCluster:
-		return cleanCluster(cmd, f.login.Login)
-	case len(args) == 0:
-		return usagef("missing DIR: pass a directory, nats://HOST or --context")
+	if !namesVolumes(cmd.Context(), args) {
+		forCluster, err := f.login.selectsCluster(cmd, args)
+		switch {
+		case err != nil:
+			return err
+		case forCluster:
+			return f.cleanCluster(cmd)
+		case len(args) == 0:
+			return usagef("missing DIR: pass a directory, HOST:/DIR, nats://HOST or --context")
+		}
 	}
-	return cleanDirectory(cmd, args[0])
-}
-
-// cleanDirectory unmounts abandoned simulated volumes, and removes the scratch directories that killed runs
-// left in dir.
-func cleanDirectory(cmd *cobra.Command, dir string) error {
-	out := cmd.OutOrStdout()
-	unmounted, err := unmountAbandoned(out)
+	const quiet = false
+	volumes, err := f.ssh.parseVolumes(cmd, args, quiet)
 	if err != nil {
 		return err
 	}
-	announceForeign := func(leftover volume.Leftover) {
-		if leftover.Foreign {
-			fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(leftover.Path), leftover.Owner)
+	if err := rejectLoginFlags(cmd); err != nil {
+		return err
+	}
+	return cleanVolumes(cmd, volumes)
+}
+
+// cleanVolumes removes the scratch directories that killed runs left in volumes. If one of those is on this machine,
+// it first unmounts the abandoned simulated volumes.
+func cleanVolumes(cmd *cobra.Command, volumes []runner.Location) (err error) {
+	out := cmd.OutOrStdout()
+	unmounted := false
+	isLocal := func(l runner.Location) bool { return !l.IsRemote() }
+	if slices.ContainsFunc(volumes, isLocal) {
+		unmounted, err = unmountAbandoned(out)
+		if err != nil {
+			return err
 		}
 	}
-	cleaned, err := runner.Clean(cmd.Context(), dir, announceForeign)
-	for _, result := range cleaned {
-		printCleanResult(out, result)
-	}
-	if err == nil && len(cleaned) == 0 && !unmounted {
-		fmt.Fprintf(out, "nothing to clean in %s\n", escape.Terminal(dir))
-	}
+	err = runner.CleanVolumes(cmd.Context(), volumes, runner.CleanObserver{
+		Removing: func(leftover volume.Leftover) {
+			if leftover.Foreign {
+				fmt.Fprintf(out, "removing %s, owned by user %d\n", escape.Terminal(leftover.Path), leftover.Owner)
+			}
+		},
+		Cleaned: func(l runner.Location, found []runner.CleanResult, err error) {
+			for _, result := range found {
+				printCleanResult(out, result)
+			}
+			if err == nil && len(found) == 0 && !unmounted {
+				fmt.Fprintf(out, "nothing to clean in %s\n", escape.Terminal(cmp.Or(l.Name, l.Dir)))
+			}
+		},
+	})
 	if err != nil && cmd.Context().Err() != nil {
 		return codeError(exitInterrupted)
 	}
@@ -97,9 +120,12 @@ func printCleanResult(out io.Writer, result runner.CleanResult) {
 	fmt.Fprintf(out, "removed  %s\n", name)
 }
 
-// cleanCluster removes the streams that killed checks left in the account of login.
-func cleanCluster(cmd *cobra.Command, login monitor.Login) error {
-	removed, active, err := remote.Clean(cmd.Context(), login)
+// cleanCluster removes the streams that killed checks left in the account of the login.
+func (f *cleanFlags) cleanCluster(cmd *cobra.Command) error {
+	if err := rejectSSHFlags(cmd); err != nil {
+		return err
+	}
+	removed, active, err := remote.Clean(cmd.Context(), f.login.Login)
 	if cmd.Context().Err() != nil && err != nil {
 		return codeError(exitInterrupted)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"storebench/internal/testutil/clitest"
+	"storebench/internal/text/escape"
 )
 
 // sshHosts is a real sshd on loopback, and an ssh that knows it by these names:
@@ -24,7 +25,7 @@ import (
 //	empty    has no storebench
 //	changed  has another build of it
 type sshHosts struct {
-	path string // the value of PATH in which that ssh comes first
+	ssh  string // the value of STOREBENCH_SSH
 	link *slowLink
 }
 
@@ -37,8 +38,6 @@ func startSSHD(t *testing.T) sshHosts {
 	if err != nil {
 		t.Fatalf("install openssh-server: %v", err)
 	}
-	ssh, err := exec.LookPath("ssh")
-	must(t, err)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -77,15 +76,19 @@ func startSSHD(t *testing.T) sshHosts {
 	}
 	fmt.Fprintf(&hosts, "Host *\nHostName 127.0.0.1\nIdentityFile %s\nIdentitiesOnly yes\nSendEnv STOREBENCH_TEST\n"+
 		"StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n", key)
-	wrapper := write("bin/ssh", fmt.Sprintf("#!/bin/sh\nexec %s -F %s \"$@\"\n", ssh, write("ssh_config", hosts.String())))
-	return sshHosts{path: filepath.Dir(wrapper) + ":" + os.Getenv("PATH"), link: link}
+	return sshHosts{ssh: "ssh -F " + escape.ShellJoin(write("ssh_config", hosts.String())), link: link}
+}
+
+// command returns a command of storebench, with the ssh of h.
+func (h sshHosts) command(t *testing.T, args ...string) *exec.Cmd {
+	cmd := clitest.Command(t, clitest.Path, args...)
+	cmd.Env = append(cmd.Env, "STOREBENCH_SSH="+h.ssh)
+	return cmd
 }
 
 // check returns the command storebench check, with the ssh of h.
 func (h sshHosts) check(t *testing.T, args ...string) *exec.Cmd {
-	cmd := clitest.Command(t, clitest.Path, append([]string{"check"}, args...)...)
-	cmd.Env = append(cmd.Env, "PATH="+h.path)
-	return cmd
+	return h.command(t, append([]string{"check"}, args...)...)
 }
 
 func must(t *testing.T, err error) {

@@ -55,14 +55,14 @@ func startSpreads(run *results.Run, metric metrics.Metric) (spreads []time.Durat
 	return spreads
 }
 
-// TestPoolOverSSH checks three directories on one slow disk, of which one is local and one is far away. The test is not
-// parallel, because busy CPUs rightly leave it open whether a limit is shared.
+// TestPoolOverSSH checks three directories on one slow disk, of which one is local, one needs a copy of storebench, and
+// one is far away. The test is not parallel, because busy CPUs rightly leave it open whether a limit is shared.
 func TestPoolOverSSH(t *testing.T) {
 	hosts := startSSHD(t)
 	pool := volumetest.Block(t, faultfs.BlockConfig{Size: 2 << 30, Faults: volumetest.Faults(t, "flush 1ms", "bandwidth 60MB/s")})
 	dirs := subdirs(t, pool.Path(), "local", "near", "a b;$(touch x)'%41")
 	path := filepath.Join(t.TempDir(), "run.json")
-	args := []string{dirs[0], "ssh://near" + dirs[1], "ssh://far" + dirs[2], "--profile", "quick", "--fail-fast=false", "-o", "text", "-o", path}
+	args := []string{dirs[0], "changed:" + dirs[1], "ssh://far" + dirs[2], "--profile", "quick", "--fail-fast=false", "-o", "text", "-o", path}
 	o := clitest.Finish(t, hosts.check(t, append(args, lightWorkload...)...))
 	run := clitest.ReadResult(t, path).File.Check
 	t.Log(o.Stdout)
@@ -99,7 +99,7 @@ type loadedRun struct {
 func startLoadedRun(t *testing.T) *loadedRun {
 	r := &loadedRun{hosts: startSSHD(t), disk: volumetest.Block(t, faultfs.BlockConfig{}), result: filepath.Join(t.TempDir(), "run.json")}
 	r.dirs = append(subdirs(t, clitest.NewVolume(t), "a", "b"), r.disk.Path())
-	args := []string{r.dirs[0], "ssh://near" + r.dirs[1], "ssh://far" + r.dirs[2], "--probe", "workload", "--duration", "4m", "-o", "text", "-o", r.result}
+	args := []string{r.dirs[0], "empty:" + r.dirs[1], "ssh://far" + r.dirs[2], "--probe", "workload", "--duration", "4m", "-o", "text", "-o", r.result}
 	r.cmd = r.hosts.check(t, append(args, lightWorkload...)...)
 	r.cmd.Stdout = &r.output
 	r.cmd.Stderr = &r.output
@@ -158,6 +158,9 @@ func TestFaultsOfOneVolume(t *testing.T) {
 		"lost host": func(t *testing.T, r *loadedRun) {
 			r.hosts.link.cut.Store(true)
 			r.wait(t, exitInconclusive, "The host of a volume was lost")
+			if want := "far:" + r.dirs[2] + " far:/dev/shm`"; !strings.Contains(r.output.String(), want) {
+				t.Errorf("the output does not say how to clean %s", want)
+			}
 			if run := clitest.ReadResult(t, r.result).File.Check; !run.Volumes[2].HasIncident(results.HostLost) {
 				t.Errorf("the incidents are %+v", run.Volumes[2].Incidents)
 			}
@@ -184,19 +187,11 @@ func TestFaultsOfOneVolume(t *testing.T) {
 func TestHostsThatAreRefused(t *testing.T) {
 	t.Parallel()
 	hosts := startSSHD(t)
-	dirs := subdirs(t, clitest.NewVolume(t), "a", "b", "c")
+	dirs := subdirs(t, clitest.NewVolume(t), "a", "b")
 	live := clitest.NewVolume(t)
 	must(t, os.MkdirAll(filepath.Join(live, "jetstream", "APP", "streams", "ORDERS", "msgs"), 0o755))
-	for last, want := range map[string]string{
-		"ssh://empty" + dirs[2]:   "cannot start storebench on its host",
-		"ssh://changed" + dirs[2]: "its host has storebench devel",
-		"ssh://far" + live:        "found JetStream data",
-	} {
-		o := clitest.Finish(t, hosts.check(t, dirs[0], "ssh://near"+dirs[1], last))
-		if o.Code != exitTool || !strings.Contains(o.Stderr, want) {
-			t.Errorf("%s: exit code %d, want %d and %q:\n%s", last, o.Code, exitTool, want, o.Stderr)
-		}
-	}
+	o := clitest.Finish(t, hosts.check(t, dirs[0], "ssh://near"+dirs[1], "ssh://far"+live))
+	requireFailure(t, o, exitTool, "found JetStream data")
 	for _, dir := range dirs {
 		clitest.RequireEmpty(t, dir)
 	}

@@ -108,7 +108,8 @@ func (e *encoder) writeFrame(f frame, data []byte) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_, err = e.w.Write(append(head, '\n'))
+	// The first newline ends any line that another program has begun on the same stream.
+	_, err = fmt.Fprintf(e.w, "\n%s\n", head)
 	if err == nil && data != nil {
 		_, err = e.w.Write(data)
 	}

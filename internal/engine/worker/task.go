@@ -1,12 +1,17 @@
 package worker
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
+	"slices"
+	"strings"
 	"time"
 
+	"storebench/internal/sys/reexec"
 	"storebench/internal/upstream"
 )
 
@@ -44,7 +49,7 @@ func Define[In, E any](name string, handle func(context.Context, In, Out[E]) err
 	return Task[In, E]{name: name}
 }
 
-// Via returns the task for a worker that command starts, such as ssh HOST storebench. The command gets the arguments of
+// Via returns the task for a worker that command starts, such as kubectl exec. The command gets the arguments of
 // a worker, and must pass on its stdin and stdout. A nil command stands for this program.
 func (t Task[In, E]) Via(command []string) Task[In, E] {
 	t.command = command
@@ -90,10 +95,49 @@ func Requests[R, E any](ctx context.Context, o Out[E]) <-chan R {
 	return requests
 }
 
+// Args returns the arguments with which storebench runs the task.
+func (t Task[In, E]) Args() []string { return []string{Command, t.name} }
+
 // Start starts a worker for the task. Errors refer to it by label. The worker inherits files, from
-// InheritedFD on (not on Windows).
+// InheritedFD on (not on Windows). It has its own process group, so that Ctrl-C reaches only this program.
 func (t Task[In, E]) Start(label string, in In, files ...*os.File) (*Process[E], error) {
-	return start[E](label, t.command, t.name, in, files...)
+	return t.StartWith(label, in, func(args []string) (*Child, error) {
+		command := t.command
+		if command == nil {
+			path, err := reexec.Path()
+			if err != nil {
+				return nil, err
+			}
+			command = []string{path}
+		}
+		cmd := exec.Command(command[0], slices.Concat(command[1:], args)...)
+		cmd.SysProcAttr = reexec.NewProcessGroup()
+		cmd.ExtraFiles = files
+		child, err := Spawn(cmd)
+		if err != nil {
+			return nil, fmt.Errorf("start %s: %w", label, err)
+		}
+		return child, nil
+	})
+}
+
+// StartWith is Start for a worker that launch starts, by running storebench with args.
+func (t Task[In, E]) StartWith(label string, in In, launch func(args []string) (*Child, error)) (*Process[E], error) {
+	input, err := json.Marshal(in)
+	if err != nil {
+		return nil, fmt.Errorf("encode the task of %s: %w", label, err)
+	}
+	child, err := launch(t.Args())
+	if err != nil {
+		return nil, err
+	}
+	return attach[E](child, label, input), nil
+}
+
+// FirstEvent returns the first event in the output of a worker that has run the task. It reports false if there is none.
+func (t Task[In, E]) FirstEvent(output string) (event E, ok bool) {
+	m, err := readMessage[E](bufio.NewReader(strings.NewReader(output)), t.name)
+	return m.Event, err == nil && m.Err == nil && !m.Done
 }
 
 // Call runs the task and returns the last event that it sent, even if it then failed.

@@ -1,0 +1,118 @@
+package ssh
+
+// This file says why a connection has failed. A cause names no host, so that the caller can list it once for all of them.
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// exitOfSSH is the exit code with which ssh reports a failure of its own.
+const exitOfSSH = 255
+
+var (
+	errNoAnswer = fmt.Errorf("no answer over ssh within %v", Timeout)
+	errDropped  = errors.New("the connection was closed before the login")
+)
+
+// loginCauses translate the messages of OpenSSH. The first match counts.
+var loginCauses = []struct {
+	message *regexp.Regexp
+	cause   error
+}{
+	{regexp.MustCompile(`HOST IDENTIFICATION HAS CHANGED|Host key for .* has changed`),
+		errors.New("the host key differs from the one in known_hosts")},
+	{regexp.MustCompile(`Host key verification failed`),
+		errors.New("the host key is not known: log in once with ssh, and confirm it")},
+	{regexp.MustCompile(`Too many authentication failures`),
+		errors.New("ssh offered too many wrong keys: set IdentityFile and IdentitiesOnly")},
+	{regexp.MustCompile(`Permission denied \(`),
+		errors.New("the login was refused: check the user name, and that your key needs no prompt (ssh-add)")},
+	{regexp.MustCompile(`administratively prohibited`), errors.New("the jump host does not allow forwarding to it")},
+	{regexp.MustCompile(`Could not resolve hostname|connect failed: .*(not known|name resolution|No address)`),
+		errors.New("the host name cannot be resolved")},
+	{regexp.MustCompile(`Connection refused`), errors.New("the connection was refused: check the port, and that sshd runs")},
+	{regexp.MustCompile(`(Connection|Operation) timed out`), errors.New("the connection timed out")},
+	{regexp.MustCompile(`No route to host|Network is unreachable`), errors.New("there is no route to the host")},
+}
+
+var (
+	// dropped matches the end of a connection before sshd has greeted. A proxy that fails has the same effect.
+	dropped = regexp.MustCompile(`(?m)^.*(_exchange_identification|Connection (closed|reset) by).*$`)
+	// proxyEnded matches the end of a ProxyJump or a ProxyCommand, for which ssh knows no address.
+	proxyEnded = regexp.MustCompile(`UNKNOWN port 65535`)
+	// forwardingFailed matches a jump host's report that it cannot reach the host.
+	forwardingFailed = regexp.MustCompile(`open failed: `)
+	// chatter matches what the ssh for a jump host prints although nothing is wrong.
+	chatter = regexp.MustCompile(`^Warning: Permanently added`)
+)
+
+// endedError means that the connection ended before the shell had answered.
+type endedError struct {
+	stdout, stderr string
+	exitCode       int
+}
+
+func (e *endedError) Error() string { return "the connection ended: " + e.reason() }
+
+// reason returns the last words of ssh, or else of the host.
+func (e *endedError) reason() string {
+	exit := fmt.Sprintf("exit code %d", e.exitCode)
+	if e.exitCode == exitOfSSH {
+		return cmp.Or(lastLines(e.stderr), exit)
+	}
+	return cmp.Or(lastLines(e.stdout+"\n"+e.stderr), exit)
+}
+
+// explainLogin returns why a connection ended before sh had started.
+func explainLogin(e *endedError) error {
+	if e.exitCode != exitOfSSH {
+		return fmt.Errorf("ssh did not start sh: %s", e.reason())
+	}
+	cause := sshCause(e)
+	failedAtJumpHost := proxyEnded.MatchString(e.stderr) && !forwardingFailed.MatchString(e.stderr)
+	if failedAtJumpHost && !errors.Is(cause, errDropped) {
+		return fmt.Errorf("at the jump host or proxy, %w", cause)
+	}
+	return cause
+}
+
+// sshCause returns why ssh itself has failed.
+func sshCause(e *endedError) error {
+	for _, c := range loginCauses {
+		if c.message.MatchString(e.stderr) {
+			return c.cause
+		}
+	}
+	if !dropped.MatchString(e.stderr) {
+		return fmt.Errorf("ssh failed: %s", e.reason())
+	}
+	// Any other output is the error of a proxy, or only the banner of a jump host.
+	other := lastLines(dropped.ReplaceAllString(e.stderr, ""))
+	return fmt.Errorf("%w (%s)", errDropped, cmp.Or(other, "sshd may have too many connections, or block this machine"))
+}
+
+// explainSudo returns why sudo did not run a shell as user.
+func explainSudo(user string, trial Result) error {
+	// sudo also asks for a password before it says that it has no rule for a user.
+	if strings.Contains(trial.Output, "password is required") {
+		return fmt.Errorf("sudo asks for a password: the login needs a NOPASSWD rule to run commands as %s", user)
+	}
+	return fmt.Errorf("sudo cannot run commands as %s: %s", user, trial.Reason())
+}
+
+// lastLines returns the last lines of text that say something, as one line.
+func lastLines(text string) string {
+	const maxLines, maxLength = 2, 200
+	var lines []string
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if line != "" && !chatter.MatchString(line) {
+			lines = append(lines, fmt.Sprintf("%.*s", maxLength, line))
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-maxLines):], "; ")
+}
