@@ -51,7 +51,8 @@ func (l Location) clean(ctx context.Context, before func(volume.Leftover)) (foun
 	defer p.Stop(worker.ExitGrace)
 	prefix := l.cleanAddress().Prefix
 	err = p.Await(ctx, worker.Timeouts{Idle: connectTimeout}, func(m worker.Message[cleanEvent]) {
-		switch event := m.Event; {
+		event := m.Event
+		switch {
 		case event.Removing != nil:
 			event.Removing.Path = prefix + event.Removing.Path
 			before(*event.Removing)

@@ -97,8 +97,9 @@ func joinByCause(volumes []Location, errs []error) error {
 	}
 	for i, err := range causes {
 		// A local volume has no name, and its errors have its path.
-		if list := strings.Trim(strings.Join(names[err.Error()], ", "), ", "); list != "" {
-			causes[i] = fmt.Errorf("%s: %w", list, err)
+		named := slices.DeleteFunc(names[err.Error()], func(name string) bool { return name == "" })
+		if len(named) > 0 {
+			causes[i] = fmt.Errorf("%s: %w", strings.Join(named, ", "), err)
 		}
 	}
 	return errors.Join(causes...)

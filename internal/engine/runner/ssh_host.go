@@ -28,8 +28,8 @@ type SSHOptions struct {
 // OverSSH returns the location of a directory that ssh.Parse has returned.
 func OverSSH(address ssh.Address, dir string, options SSHOptions) Location {
 	name := address.HostAndPort() + ":" + dir
-	if inHome, ok := strings.CutPrefix(dir, "~"); ok {
-		dir = "." + inHome // a login starts in its home directory, and sudo stays there
+	if strings.HasPrefix(dir, "~") {
+		dir = "." + dir[1:] // a login starts in its home directory, and sudo stays there
 	}
 	return Location{Name: name, Dir: dir, ssh: &sshHost{SSHOptions: options, address: address, dir: dir}}
 }

@@ -98,7 +98,7 @@ func (a Address) args() []string {
 	args := []string{
 		"-T", "-x",
 		"-o", "BatchMode=yes", // several connections cannot ask for a password at once
-		"-o", "LogLevel=ERROR",
+		"-o", "LogLevel=INFO", // lower levels omit why a connection has ended
 		// These settings are meant for the user's interactive sessions.
 		"-o", "RemoteCommand=none",
 		"-o", "ClearAllForwardings=yes",

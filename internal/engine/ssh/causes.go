@@ -15,7 +15,7 @@ const exitOfSSH = 255
 
 var (
 	errNoAnswer = fmt.Errorf("no answer over ssh within %v", Timeout)
-	errDropped  = errors.New("the connection was closed before the login")
+	errDropped  = errors.New("the connection was closed before the login: sshd may have too many, or block this machine")
 )
 
 // loginCauses translate the messages of OpenSSH. The first match counts.
@@ -40,13 +40,13 @@ var loginCauses = []struct {
 }
 
 var (
-	// dropped matches the end of a connection before sshd has greeted. A proxy that fails has the same effect.
-	dropped = regexp.MustCompile(`(?m)^.*(_exchange_identification|Connection (closed|reset) by).*$`)
+	// closed matches the lines which only say that the other side has ended the connection.
+	closed = regexp.MustCompile(`(?m)^.*(_exchange_identification|Connection (closed|reset) by).*$`)
 	// proxyEnded matches the end of a ProxyJump or a ProxyCommand, for which ssh knows no address.
-	proxyEnded = regexp.MustCompile(`UNKNOWN port 65535`)
+	proxyEnded = regexp.MustCompile(`closed by UNKNOWN port 65535`)
 	// forwardingFailed matches a jump host's report that it cannot reach the host.
 	forwardingFailed = regexp.MustCompile(`open failed: `)
-	// chatter matches what the ssh for a jump host prints although nothing is wrong.
+	// chatter matches what ssh prints although nothing is wrong.
 	chatter = regexp.MustCompile(`^Warning: Permanently added`)
 )
 
@@ -72,27 +72,25 @@ func explainLogin(e *endedError) error {
 	if e.exitCode != exitOfSSH {
 		return fmt.Errorf("ssh did not start sh: %s", e.reason())
 	}
-	cause := sshCause(e)
 	failedAtJumpHost := proxyEnded.MatchString(e.stderr) && !forwardingFailed.MatchString(e.stderr)
-	if failedAtJumpHost && !errors.Is(cause, errDropped) {
-		return fmt.Errorf("at the jump host or proxy, %w", cause)
-	}
-	return cause
-}
-
-// sshCause returns why ssh itself has failed.
-func sshCause(e *endedError) error {
 	for _, c := range loginCauses {
-		if c.message.MatchString(e.stderr) {
+		switch {
+		case !c.message.MatchString(e.stderr):
+		case failedAtJumpHost:
+			return fmt.Errorf("at the jump host or proxy, %w", c.cause)
+		default:
 			return c.cause
 		}
 	}
-	if !dropped.MatchString(e.stderr) {
+	if !closed.MatchString(e.stderr) {
 		return fmt.Errorf("ssh failed: %s", e.reason())
 	}
-	// Any other output is the error of a proxy, or only the banner of a jump host.
-	other := lastLines(dropped.ReplaceAllString(e.stderr, ""))
-	return fmt.Errorf("%w (%s)", errDropped, cmp.Or(other, "sshd may have too many connections, or block this machine"))
+	// A proxy or the host may have said why, and another attempt would then fail in the same way.
+	other := lastLines(closed.ReplaceAllString(e.stderr, ""))
+	if other != "" {
+		return fmt.Errorf("the connection was closed before the login, after: %s", other)
+	}
+	return errDropped
 }
 
 // explainSudo returns why sudo did not run a shell as user.

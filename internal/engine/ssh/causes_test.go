@@ -24,9 +24,9 @@ func TestExplainLogin(t *testing.T) {
 		"channel 0: open failed: connect failed: Name or service not known\r\n" + proxyEnd: "the host name cannot be resolved",
 		"channel 0: open failed: administratively prohibited: open failed\r\n" + proxyEnd:  "the jump host does not allow",
 
-		"kex_exchange_identification: read: Connection reset by peer\r\nConnection reset by ::1 port 22\r\n": "the connection was closed before the login (sshd may",
-		added + proxyEnd:                    "the connection was closed before the login (sshd may",
-		"sh: 1: nc: not found\n" + proxyEnd: "the connection was closed before the login (sh: 1: nc: not found)",
+		"kex_exchange_identification: read: Connection reset by peer\r\nConnection reset by ::1 port 22\r\n": "the connection was closed before the login: sshd may",
+		added + proxyEnd:                    "the connection was closed before the login: sshd may",
+		"sh: 1: nc: not found\n" + proxyEnd: "the connection was closed before the login, after: sh: 1: nc: not found",
 		"config line 3: Bad option: x\r\n":  "ssh failed: config line 3: Bad option: x",
 		"":                                  "ssh failed: exit code 255",
 	} {
