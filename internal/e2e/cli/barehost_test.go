@@ -23,7 +23,8 @@ import (
 // natsUID is the owner of the stores of a bareHost.
 const natsUID = 61001
 
-// hostFiles are the accounts of a bareHost. ops may use sudo, and guest may not. nats has neither a shell nor a home.
+// hostFiles are the accounts of a bareHost. ops may use sudo for everything, and guest only to run an installed
+// storebench as nats. nats has neither a shell nor a home.
 var hostFiles = map[string]string{
 	"passwd": `root:*:0:0::/home/root:/bin/sh
 sshd:*:61000:61000::/run/sshd:/usr/sbin/nologin
@@ -31,7 +32,8 @@ nats:*:61001:61001::/nonexistent:/usr/sbin/nologin
 ops:*:61002:61002::/home/ops:/bin/bash
 guest@example.com:*:61003:61003::/:/bin/sh
 `,
-	"sudoers": "Defaults !fqdn, !syslog, use_pty, secure_path=/usr/local/bin:/usr/bin:/bin\nops ALL=(ALL) NOPASSWD: ALL\n",
+	"sudoers": "Defaults !fqdn, !syslog, use_pty, secure_path=/usr/local/bin:/usr/bin:/bin\nops ALL=(ALL) NOPASSWD: ALL\n" +
+		"#61003 ALL=(nats) NOPASSWD: /usr/local/bin/storebench\n",
 	// The login of ops prints what looks like messages, a title without a newline, and more in the background.
 	"bashrc": `echo '{"done":true}'; echo '{ welcome'; echo 'Permission denied (just a joke).' >&2
 head -c 200000 /dev/zero; printf '\033]0;title\007'
@@ -305,6 +307,8 @@ func TestBareHosts(t *testing.T) {
 		requireFailure(t, h.run(t, "check a:/absent b:/absent c:/absent --sudo=nats"), exitUsage,
 			"a:/absent, b:/absent, c:/absent: /absent does not exist")
 		requireFailure(t, h.run(t, "check a:/mnt/0 --sudo=absent"), exitTool, "sudo cannot run commands as absent")
+
+		clitest.RequireCode(t, h.run(t, "clean guest@example.com@a:/mnt/0 --sudo=nats"), exitPass)
 
 		h.ssh += " -J unknown@jump"
 		requireFailure(t, h.run(t, "check a:/mnt/0"), exitTool, "at the jump host or proxy, the login was refused")

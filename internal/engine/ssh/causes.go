@@ -93,10 +93,12 @@ func explainLogin(e *endedError) error {
 	return errDropped
 }
 
+// needsPassword matches the messages of sudo and sudo-rs. sudo also asks for a password if it has no rule for a command.
+var needsPassword = regexp.MustCompile(`(password|authentication) is required`)
+
 // explainSudo returns why sudo did not run a shell as user.
 func explainSudo(user string, trial Result) error {
-	// sudo also asks for a password before it says that it has no rule for a user.
-	if strings.Contains(trial.Output, "password is required") {
+	if needsPassword.MatchString(trial.Output) {
 		return fmt.Errorf("sudo asks for a password: the login needs a NOPASSWD rule to run commands as %s", user)
 	}
 	return fmt.Errorf("sudo cannot run commands as %s: %s", user, trial.Reason())
