@@ -137,7 +137,7 @@ func (h *sshHost) greetCopy(ctx context.Context) (hello, error) {
 			"such as a release, with --remote-binary", reason)
 	case reply.Version != ownVersion():
 		return reply, fmt.Errorf("--remote-binary is storebench %s, and this is %s: use the same version",
-			reply.Build, ownVersion())
+			reply.Build, ownBuild())
 	}
 	return reply, nil
 }
