@@ -187,14 +187,14 @@ func requireFailure(t *testing.T, o clitest.Execution, code int, texts ...string
 }
 
 // refusingPort returns a port of loopback that this test holds, but does not listen on.
-func refusingPort(t *testing.T) int {
+func refusingPort(t *testing.T) string {
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	must(t, err)
 	t.Cleanup(func() { _ = syscall.Close(socket) })
 	must(t, syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
 	address, err := syscall.Getsockname(socket)
 	must(t, err)
-	return address.(*syscall.SockaddrInet4).Port
+	return fmt.Sprint(address.(*syscall.SockaddrInet4).Port)
 }
 
 // TestBareHosts is not parallel, because a new mount namespace would keep the volumes of other tests mounted.
@@ -291,13 +291,13 @@ func TestBareHosts(t *testing.T) {
 		h := startBareHost(t, store, install)
 		closed := refusingPort(t)
 		for address, cause := range map[string]string{
-			"unknown@plain-%d":               "the login was refused",
-			"unknown@behind-%d":              "the login was refused",
-			"stranger-%d":                    "the host key is not known",
-			fmt.Sprint("plain-%d:", closed):  "the connection was refused",
-			fmt.Sprint("behind-%d:", closed): "the connection was refused",
-			"nats@plain-%d":                  "ssh did not start sh: This account is currently not available.",
-			"guest@example.com@plain-%d":     "sudo asks for a password",
+			"unknown@plain-%d":           "the login was refused",
+			"unknown@behind-%d":          "the login was refused",
+			"stranger-%d":                "the host key is not known",
+			"plain-%d:" + closed:         "the connection was refused",
+			"behind-%d:" + closed:        "the connection was refused",
+			"nats@plain-%d":              "ssh did not start sh: This account is currently not available.",
+			"guest@example.com@plain-%d": "sudo asks for a password",
 		} {
 			o := h.run(t, fmt.Sprintf("check --sudo --replicas 1 "+address+":/mnt/0 "+address+":/mnt/1", 0, 1))
 			requireFailure(t, o, exitTool, ":/mnt/0, ", ":/mnt/1: "+cause)
