@@ -152,8 +152,8 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 		dir = args[0]
 	}
 	switch {
-	case strings.Contains(dir, "://"):
-		return req, usagef("expected a directory: only check takes ssh://HOST/DIR, and only check and clean take a running cluster")
+	case strings.Contains(dir, "://"), isOnOtherHost(cmd.Context(), dir):
+		return req, usagef("expected a directory of this machine: only check and clean take HOST:/DIR or a running cluster")
 	case dir == "" && f.natsConfig == "":
 		return req, usagef("missing DIR: pass a directory on the volume, such as /var/lib/nats")
 	}

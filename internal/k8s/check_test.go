@@ -168,7 +168,7 @@ func (c *nightCluster) Status(context.Context, manifest.Job) (JobStatus, error) 
 }
 
 func (c *nightCluster) Log(context.Context, string) ([]byte, error) {
-	return report.FileOf(runtest.Night(c.t, "../..", "gp3", c.jobs, c.speeds[c.jobs-1])).EncodeLog()
+	return report.FileOf(runtest.Night(c.t, "../..", "gp3", c.jobs, c.speeds[c.jobs-1]).Whole()).EncodeLog()
 }
 
 func (c *nightCluster) Delete(context.Context, manifest.Job) error { return nil }

@@ -18,7 +18,7 @@ const twoWarningsPath = "testdata/slow-fsync-and-restart.json.zst"
 
 func TestRunningClientsComeBeforeRestarts(t *testing.T) {
 	run := sharedFile(t, twoWarningsPath).Check
-	for _, r := range []Report{OfCheck(run), ofPlan(&results.Plan{Check: *run})} {
+	for _, r := range []Report{OfCheck(run), ofPlan(&results.Plan{Check: *run.Volumes[0]})} {
 		checkContains(t, r.Answer[0].Value, "slow fsyncs")
 		checkContains(t, valueOf(r.Answer, "Cause"), "median is 7.82 ms")
 		checkContains(t, valueOf(r.Answer, "Also"), "start-up after a crash", "store less")
@@ -44,8 +44,8 @@ func TestKubernetesAdviceNeedsKubernetes(t *testing.T) {
 func checkNamesEveryProblem(t *testing.T, r Report) {
 	t.Helper()
 	run := r.File.Check
-	leading := newCheckBuilder(evaluate.WorstVolume(run)).leadingFinding()
-	for _, one := range run.EachVolume() {
+	leading := newCheckBuilder(evaluate.OfCheck(run).Run).leadingFinding()
+	for _, one := range run.Volumes {
 		volume := newCheckBuilder(one)
 		for _, f := range volume.Verdict.With(evaluate.Failed, evaluate.Warned) {
 			switch {
@@ -91,12 +91,12 @@ func TestAnswerNamesEachGroupAndServer(t *testing.T) {
 }
 
 func TestAnswerNamesTheProblemOfAnotherVolume(t *testing.T) {
-	run := runtest.Read(t, samplePath("pool"))
-	last := run.EachVolume()[len(run.Volumes)-1]
+	run := runtest.ReadFile(t, samplePath("pool")).Check
+	last := run.Volumes[len(run.Volumes)-1]
 	for _, reading := range last.Rounds.Readings(metrics.Fsync) {
 		*reading.Latency = *runtest.Distribution(runtest.Ops(1000, 50*ms))
 	}
-	also := OfCheck(run.Whole()).Summary.(volumesJSON).Also
+	also := OfCheck(run).Summary.(volumesJSON).Also
 	if !slices.ContainsFunc(also, func(text string) bool { return strings.HasPrefix(text, "On "+last.Name+": fsync p99: 50") }) {
 		t.Errorf("the slow fsyncs of %s are not among %q", last.Name, also)
 	}

@@ -126,7 +126,7 @@ func TestVolumesTogetherKeepTheirWords(t *testing.T) {
 	t.Parallel()
 	pool := runtest.Pool(t, runtest.Rates{IOPS: 600, Throughput: 900e6})
 	r := OfComparison(newComparison(t, compare.Options{},
-		group("pool", pool), group("larger", runtest.Pool(t, runtest.Rates{IOPS: 9000, Throughput: 900e6}))))
+		group("pool", pool.Volumes[0]), group("larger", runtest.Pool(t, runtest.Rates{IOPS: 9000, Throughput: 900e6}).Volumes[0])))
 	checkContains(t, output(t, r, "text"), "pool: "+OfCheck(pool).Answer[0].Value, "Choose larger", "share a limit")
 }
 

@@ -168,8 +168,8 @@ func renderCatchingPanic(file results.File, formats []string) (err error) {
 		_ = r.Write(io.Discard, format, everything)
 	}
 	if file.Check != nil {
-		other := *file.Check
-		groups := []compare.Group{group("base", file.Check), group("new", &other)}
+		other := *file.Check.Volumes[0]
+		groups := []compare.Group{group("base", file.Check.Volumes[0]), group("new", &other)}
 		if c, err := compare.New(groups, regressionGate); err == nil {
 			_ = OfComparison(c).Write(io.Discard, "text", everything)
 		}

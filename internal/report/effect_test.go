@@ -103,7 +103,7 @@ func checkVerdict(t *testing.T, r Report) {
 	t.Helper()
 	switch {
 	case r.File.Check != nil:
-		checkEffects(t, r, verdictEffects(evaluate.Run(r.File.Check)))
+		checkEffects(t, r, verdictEffects(evaluate.OfCheck(r.File.Check).Verdict))
 		checkMarks(t, r)
 	case r.File.Plan != nil:
 		verdict, _ := capacity.OfPlan(r.File.Plan)
@@ -173,7 +173,9 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		if run == nil {
 			continue
 		}
-		run.Steps = append(run.Steps, results.Step{Name: "dir-sync", Skipped: true})
+		for _, volume := range run.Volumes {
+			volume.Steps = append(volume.Steps, results.Step{Name: "dir-sync", Skipped: true})
+		}
 		r := OfCheck(run)
 		if want := max(fixture.want, results.Incomplete); *r.File.Verdict != want {
 			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, r.Status, want)

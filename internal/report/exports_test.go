@@ -296,7 +296,7 @@ func TestPrometheusOfGate(t *testing.T) {
 	firstNight := sampleFile(t, "check")
 	compare.NewHistory(nil).Apply(firstNight.Check, nil)
 	pool := sampleFile(t, "pool")
-	pool.Check.Gate = regressed.Check.Gate
+	pool.Check.SetGate(regressed.Check.Gate())
 	for _, tt := range []struct {
 		file results.File
 		want map[string]any
@@ -318,7 +318,7 @@ func TestJSONOfGateWithoutBaseline(t *testing.T) {
 	run := sampleFile(t, "check").Check
 	compare.NewHistory(nil).Apply(run, nil)
 	sources := []compare.SavedRun{compare.NewSavedRun(run, "")}
-	ranking, err := compare.New([]compare.Group{{Name: "a", Runs: sources, Gate: run.Gate}}, compare.Options{})
+	ranking, err := compare.New([]compare.Group{{Name: "a", Runs: sources, Gate: run.Gate()}}, compare.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -370,8 +370,8 @@ func TestCSVOfEveryReport(t *testing.T) {
 		file.Recording().Labels = map[string]string{"class": "=" + name, "team": "a"}
 		return file
 	}
-	check := compare.SavedRun{Run: labeled("check").Check}
-	slow := compare.SavedRun{Run: labeled("slow").Check}
+	check := compare.SavedRun{Run: labeled("check").Check.Volumes[0]}
+	slow := compare.SavedRun{Run: labeled("slow").Check.Volumes[0]}
 	groups := []compare.Group{
 		{Name: "=fast", Runs: []compare.SavedRun{check}},
 		{Name: "slow", Runs: []compare.SavedRun{slow}},

@@ -208,7 +208,7 @@ func TestFixIsTrue(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, uint64(i)))
 			var volumes int
 			for range runsPerRecording {
-				run, name := randomRun(t, sharedFile(t, path).Check, random)
+				run, name := randomRun(t, sharedFile(t, path).Check.Volumes[0], random)
 				r := checkBuilder{Run: run, Verdict: evaluate.Run(run)}
 				t.Run(name, func(t *testing.T) {
 					for _, f := range r.Verdict.Problems() {

@@ -251,7 +251,7 @@ func TestBurstableVolumeNamesEachType(t *testing.T) {
 
 func TestProductOfTheFixHasItsFigures(t *testing.T) {
 	run := sharedFile(t, samplePath("slow")).Check
-	fix := capacity.FixFor(run, evaluate.Run(run).Problems()[0])
+	fix := capacity.FixFor(run.Volumes[0], evaluate.OfCheck(run).Verdict.Problems()[0])
 	checkContains(t, valueOf(OfCheck(run).Answer, "Fix"), describeRates(fix.Required.Amounts()), volumeName(*fix.Volume))
 	if v, required := fix.Volume, fix.Required.Amounts(); v.IOPS < required.IOPS || v.Throughput < required.Throughput {
 		t.Errorf("%s has %v IOPS and %v B/s, want %s", v.Title, v.IOPS, v.Throughput, describeRates(required))

@@ -76,7 +76,7 @@ func sharedReport(t *testing.T, path string) Report {
 // else that it refers to. To change measurements, use runtest.Read.
 func corpusRun(t *testing.T, name string) *results.Run {
 	t.Helper()
-	run := *sharedFile(t, corpusPath(name)).Check
+	run := *sharedFile(t, corpusPath(name)).Check.Volumes[0]
 	run.Thresholds = slices.Clone(run.Thresholds)
 	return &run
 }
@@ -93,7 +93,7 @@ func TestRecordedRuns(t *testing.T) {
 				return
 			}
 			checkOverloadIsNamed(t, r)
-			if n := len(output(t, r, "summary")); n >= 20_000*max(1, len(r.File.Check.Volumes)) {
+			if n := len(output(t, r, "summary")); n >= 20_000*len(r.File.Check.Volumes) {
 				t.Errorf("the summary has %d bytes, want under 20 kB for each volume", n)
 			}
 			const terminationMessage = 4096 // bytes that Kubernetes keeps
@@ -102,7 +102,7 @@ func TestRecordedRuns(t *testing.T) {
 			}
 			for _, requireAll := range []bool{false, true} {
 				c := newComparison(t, compare.Options{},
-					group("recorded", new(*r.File.Check)), compare.Group{Name: "pending", Reason: "exceeded quota"})
+					group("recorded", new(*r.File.Check.Volumes[0])), compare.Group{Name: "pending", Reason: "exceeded quota"})
 				if requireAll {
 					c.RequireAll()
 				}

@@ -92,8 +92,10 @@ func TestNoMeasurementsNeverPass(t *testing.T) {
 		t.Run(fixture.name, func(t *testing.T) {
 			file := fixture.make(t)
 			file.Recording().Rounds = nil
-			for i := range file.Recording().Volumes {
-				file.Recording().Volumes[i].Rounds = nil
+			if file.Check != nil {
+				for _, volume := range file.Check.Volumes {
+					volume.Rounds = nil
+				}
 			}
 			r := OfFile(file)
 			checkFormats(t, "", r, formatsOf(file))
@@ -178,8 +180,10 @@ func TestLogRoundTrip(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Err != nil {
 		t.Fatalf("FromLog() = %+v, %v; want one run", found, err)
 	}
-	found[0].Run.Saved = nil
-	if diff := cmp.Diff(run, found[0].Run); diff != "" {
+	got := found[0].Run.Volumes[0]
+	got.Saved = nil
+	got.RecordedVerdict = nil
+	if diff := cmp.Diff(run, got); diff != "" {
 		t.Errorf("run mismatch (-want +got):\n%s", diff)
 	}
 }

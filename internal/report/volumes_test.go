@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
@@ -22,10 +21,10 @@ var (
 )
 
 // poolRun has three volumes that share too few IOPS.
-func poolRun(t testing.TB) *results.Run { return runtest.Pool(t, poolRates) }
+func poolRun(t testing.TB) *results.Check { return runtest.Pool(t, poolRates) }
 
 // unevenRun has three separate disks, of which the last has too few IOPS.
-func unevenRun(t testing.TB) *results.Run {
+func unevenRun(t testing.TB) *results.Check {
 	fast := runtest.Volume{Alone: ampleRates}
 	return runtest.Together(t, fast, fast, runtest.Volume{Alone: runtest.Rates{IOPS: 200, Throughput: 3e9}})
 }
@@ -35,7 +34,7 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 	lost := runtest.Pool(t, ampleRates)
 	lost.Volumes[1].Incidents = []results.Incident{{Kind: results.HostLost, Detail: "it sent nothing"}}
 	for name, tt := range map[string]struct {
-		run  *results.Run
+		run  *results.Check
 		want []string
 	}{
 		"shared": {poolRun(t), []string{
@@ -49,27 +48,27 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 		"ample pool": {runtest.Pool(t, ampleRates), []string{"PASS These volumes can", "The volumes share a limit on IOPS"}},
 		"lost host":  {lost, []string{"INCONCLUSIVE The host of a volume was lost", "On nats-1:/data"}},
 	} {
-		t.Run(name, func(t *testing.T) { checkContains(t, output(t, OfCheck(tt.run.Whole()), "brief"), tt.want...) })
+		t.Run(name, func(t *testing.T) { checkContains(t, output(t, OfCheck(tt.run), "brief"), tt.want...) })
 	}
 }
 
 // A backend with what the Fix asks for has no problem.
 func TestFixOfSharedLimitSuffices(t *testing.T) {
 	run := poolRun(t)
-	worst := evaluate.WorstVolume(run)
-	short := capacity.SharedShortages(worst, evaluate.Run(worst).Problems()[0], evaluate.CombinedCapacities(run.Whole()))
+	worst := evaluate.OfCheck(run).Run
+	short := capacity.SharedShortages(worst, evaluate.Run(worst).Problems()[0], evaluate.CombinedCapacities(run))
 	if len(short) != 1 || short[0].Metric != metrics.IOPSUtilization {
 		t.Fatalf("the shortages are %+v", short)
 	}
-	checkContains(t, output(t, OfCheck(run.Whole()), "brief"), "Give the backend "+formatCount(short[0].Required)+" IOPS")
+	checkContains(t, output(t, OfCheck(run), "brief"), "Give the backend "+formatCount(short[0].Required)+" IOPS")
 	fixed := runtest.Pool(t, runtest.Rates{IOPS: short[0].Required, Throughput: poolRates.Throughput})
-	if got := evaluate.Run(fixed).Status; got != results.Pass {
+	if got := evaluate.OfCheck(fixed).Verdict.Status; got != results.Pass {
 		t.Errorf("with %.0f IOPS, the verdict is %s", short[0].Required, got)
 	}
 }
 
 func TestExportsHaveEveryVolume(t *testing.T) {
-	r := OfCheck(unevenRun(t).Whole())
+	r := OfCheck(unevenRun(t))
 	var summary struct {
 		Verdict  string
 		Volumes  []struct{ Name, Verdict string }

@@ -102,7 +102,7 @@ func evaluation(f results.File) any {
 	case f.Bench != nil:
 		return benchmark.Tables(f.Bench)
 	}
-	return evaluate.Run(f.Check)
+	return evaluate.OfCheck(f.Check).Verdict
 }
 
 // The verdict is in the file for other tools, but storebench recomputes it.
@@ -117,7 +117,7 @@ func TestStoredVerdict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := evaluate.Run(file.Check).Status; *file.Verdict != results.Pass || got != results.Fail {
+	if got := evaluate.OfCheck(file.Check).Verdict.Status; *file.Verdict != results.Pass || got != results.Fail {
 		t.Errorf("verdict = %s with a stored %s, want fail with a stored pass", got, file.Verdict)
 	}
 }
@@ -324,20 +324,20 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		evaluation(file)
-		run := file.Check
-		if run == nil {
+		if file.Check == nil {
 			return
 		}
-		v := evaluate.Run(run)
+		worst := evaluate.OfCheck(file.Check)
+		run, v := worst.Run, worst.Verdict
 		if v.Status == results.Pass || v.Status == results.Warn {
 			checkPassHasEvidence(t, run, v)
 		}
-		run.Tool.Name = results.ToolName
+		file.Recording().Tool.Name = results.ToolName
 		decoded, err := results.Read("again", bytes.NewReader(encode(t, "again", run)))
 		if err != nil {
 			t.Fatalf("read after encode: %v", err)
 		}
-		if got := evaluate.Run(decoded.Check).Status; got != v.Status {
+		if got := evaluate.OfCheck(decoded.Check).Verdict.Status; got != v.Status {
 			t.Fatalf("verdict %s, but %s after a round trip", v.Status, got)
 		}
 	})

@@ -116,23 +116,13 @@ func TestSavedInstance(t *testing.T) {
 	}
 }
 
-func TestEachVolumeHasTheInstanceOfItsHost(t *testing.T) {
-	run := runOn(ec2("t3.nano"), system.Volume{})
-	for _, host := range []system.Host{azureVM, azureVM, {}} {
-		run.Volumes = append(run.Volumes, results.ServerVolume{Recording: runOn(host, localDisk).Recording})
-	}
-	run.Volumes[0].Colocation.SameKernel = 1
-	run.Volumes[1].Colocation.SameKernel = 1
-	run.GivenInstanceType = b2s.Name
-	run.SetVolumeType("", 0)
-
-	half := baseline{Name: b2s.Name, IOPS: 640, Throughput: 7.5e6}
-	for i, want := range []baseline{half, half, b2s} {
-		if got := instanceOf(run.EachVolume()[i]); got != want {
-			t.Errorf("volume %d: got %+v, want %+v", i, got, want)
+func TestVolumesOnOneKernelShareItsInstance(t *testing.T) {
+	for others, want := range []baseline{b2s, {Name: b2s.Name, IOPS: 640, Throughput: 7.5e6}} {
+		run := runOn(azureVM, localDisk)
+		run.Colocation.SameKernel = others
+		run.GivenInstanceType = b2s.Name
+		if got := instanceOf(run); got != want {
+			t.Errorf("beside %d others: got %+v, want %+v", others, got, want)
 		}
-	}
-	if got := instanceOf(run); got != none {
-		t.Errorf("the host that only coordinates the run has %+v", got)
 	}
 }

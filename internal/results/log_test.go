@@ -60,7 +60,7 @@ func TestFromLog(t *testing.T) {
 					ids = append(ids, "")
 					continue
 				}
-				ids = append(ids, c.Run.ID)
+				ids = append(ids, c.Run.Recording().ID)
 			}
 			if diff := cmp.Diff(test.ids, ids); diff != "" {
 				t.Errorf("runs (-want +got):\n%s", diff)

@@ -217,7 +217,7 @@ func TestBareHosts(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "run.json")
 		o := h.run(t, "check shared-0:/mnt/0 shared-1:/mnt/1 "+last+" --sudo=nats --profile "+shortProfile+" -o "+path)
 		requireFailure(t, o, exitInconclusive, "copying storebench") // so short a profile cannot pass
-		volumes := clitest.ReadResult(t, path).Volumes
+		volumes := clitest.ReadResult(t, path).File.Check.Volumes
 		if len(volumes) != 3 {
 			t.Errorf("%d volumes", len(volumes))
 		}

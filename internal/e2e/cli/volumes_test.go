@@ -163,6 +163,9 @@ func TestFaultsOfOneVolume(t *testing.T) {
 		"hang": func(t *testing.T, r *loadedRun) {
 			must(t, r.disk.SetFaults(volumetest.Faults(t, "hang after 0s for 10m")...))
 			r.wait(t, exitFail, "The volume far:"+r.dirs[2]+" hung")
+			if want := "`storebench clean far:" + r.dirs[2] + "`"; !strings.Contains(r.output.String(), want) {
+				t.Errorf("the output lacks the hint %s", want)
+			}
 			must(t, r.disk.SetFaults())
 		},
 		"lost host": func(t *testing.T, r *loadedRun) {

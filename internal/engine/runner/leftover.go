@@ -11,7 +11,6 @@ import (
 
 	"storebench/internal/engine/worker"
 	"storebench/internal/sys/volume"
-	"storebench/internal/text/escape"
 )
 
 // CleanResult is a scratch directory that Clean found.
@@ -146,8 +145,8 @@ func removeOwnScratch(scratch *volume.Scratch) error {
 	return scratch.Remove(ctx)
 }
 
-// cleanCommand returns the command that cleans dir. The backquotes keep it on one line of a report.
-func cleanCommand(dir string) string { return "`" + escape.ShellJoin("storebench", "clean", dir) + "`" }
+// cleanCommand returns the command that cleans a directory of this machine.
+func cleanCommand(dir string) string { return CleanAddress{}.command(dir) }
 
 // RemovedMessage returns the message for a leftover that was removed.
 func RemovedMessage(old volume.Leftover) string {

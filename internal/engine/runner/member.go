@@ -107,6 +107,7 @@ type memberConfig struct {
 func newMemberInput(leader *session, l Location) ([]byte, error) {
 	config := memberConfig{RunID: leader.result.ID, Runner: leader.Runner}
 	config.Runner.Dir = l.Dir
+	config.Runner.CleanAddress = l.cleanAddress()
 	config.Runner.Volumes = nil
 	// The leader's recording has these for all volumes.
 	config.Runner.Labels = nil

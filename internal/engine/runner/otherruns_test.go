@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"storebench/internal/results"
 	"storebench/internal/sys/volume"
 )
 

@@ -44,6 +44,8 @@ type Runner struct {
 	Dir string
 	// Volumes, if set, replaces Dir. Every round then runs on all of them at once.
 	Volumes []Location
+	// CleanAddress is for the hints of a member, which the user follows on the leader's machine.
+	CleanAddress CleanAddress
 	// MemoryDir is for the cluster's servers that have no volume; empty selects one in memory.
 	MemoryDir string
 	Server    Server

@@ -217,10 +217,10 @@ func (r *session) warnOfRemains(t *target, err error) {
 	switch {
 	case errors.Is(err, worker.ErrTimeout):
 		r.warn("the scratch directory %s will be removed when the volume responds, or run: %s",
-			t.scratch.Path, cleanCommand(t.Facts.Path))
+			t.scratch.Path, r.CleanAddress.command(t.Facts.Path))
 	case err != nil:
 		r.warn("the scratch directory %s could not be removed (%v); remove it with: %s",
-			t.scratch.Path, err, cleanCommand(t.Facts.Path))
+			t.scratch.Path, err, r.CleanAddress.command(t.Facts.Path))
 	}
 }
 

@@ -209,7 +209,7 @@ func TestComparedMetrics(t *testing.T) {
 		"cluster": {"publish_ack.p50", "erase.p50 (nats-0)", "erase.p50 (nats-1)", "erase.p50 (nats-2)"},
 	} {
 		var got []string
-		for _, v := range NewEntry(runtest.Read(t, "../../../docs/samples/"+file+".json.zst"), "").Values {
+		for _, v := range NewEntry(runtest.Read(t, "../../../docs/samples/"+file+".json.zst").Whole(), "").Values {
 			got = append(got, v.Name)
 		}
 		if !slices.Equal(got, want) {

@@ -3,7 +3,6 @@ package evaluate
 // These tests generate checks in which many features meet, and test that no bad news and no missing fact improves a verdict.
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -183,23 +182,19 @@ func (s setup) volume(t *testing.T, isLast bool) *results.Run {
 	return run
 }
 
-// check returns the check of all volumes.
-func (s setup) check(t *testing.T) *results.Run {
+// verdict returns that of the check of all volumes.
+func (s setup) verdict(t *testing.T) Verdict {
 	t.Helper()
-	run := s.volume(t, true)
-	if s.Volumes > 1 {
-		run.Rounds = nil
-		for i := range s.Volumes {
-			rec := s.volume(t, i == s.Volumes-1).Recording
-			rec.Name = fmt.Sprint("volume ", i)
-			if s.OneFileSystem {
-				rec.Colocation = results.Colocation{SameMachine: s.Volumes - 1, Queue: 1}
-			}
-			run.Volumes = append(run.Volumes, results.ServerVolume{Recording: rec})
+	var volumes []*results.Run
+	for i := range s.Volumes {
+		run := s.volume(t, i == s.Volumes-1)
+		if s.OneFileSystem {
+			run.Colocation = results.Colocation{SameMachine: s.Volumes - 1, Queue: 1}
 		}
+		run.SetVolumeType(s.Type, 0)
+		volumes = append(volumes, run)
 	}
-	run.SetVolumeType(s.Type, 0)
-	return run
+	return OfCheck(runtest.Join(volumes...)).Verdict
 }
 
 // lowered returns rates with those from a random window on divided by a random factor.
@@ -242,14 +237,11 @@ var badNews = []struct {
 
 const generatedSetups = 250
 
-// needOf returns the highest IOPS and throughput that the workload needs on one of the volumes.
-func needOf(run *results.Run) (need [2]float64) {
-	for _, one := range run.EachVolume() {
-		d := Run(one).Demand
-		need[0] = max(need[0], d.WriteIOPS+d.ReadIOPS)
-		need[1] = max(need[1], d.WriteThroughput+d.ReadThroughput)
-	}
-	return need
+// need returns the IOPS and the throughput that the workload needs on the worst volume.
+func (s setup) need(t *testing.T) runtest.Rates {
+	t.Helper()
+	d := s.verdict(t).Demand
+	return runtest.Rates{IOPS: d.WriteIOPS + d.ReadIOPS, Throughput: d.WriteThroughput + d.ReadThroughput}
 }
 
 func TestBadNewsNeverImprovesVerdict(t *testing.T) {
@@ -263,12 +255,12 @@ func TestBadNewsNeverImprovesVerdict(t *testing.T) {
 				s := generateSetup(random)
 				worse := s
 				change.apply(&worse, random)
-				before := Run(s.check(t)).Status
+				before := s.verdict(t).Status
 				verdicts[before]++
 				if before == results.Pass { // nothing can improve it
 					continue
 				}
-				if after := Run(worse.check(t)).Status; exitRank(after) < exitRank(before) {
+				if after := worse.verdict(t).Status; exitRank(after) < exitRank(before) {
 					t.Errorf("%v turns into %v:\n%+v\n%+v", before, after, s, worse)
 				}
 			}
@@ -281,7 +273,7 @@ func TestBadNewsNeverImprovesVerdict(t *testing.T) {
 	}
 }
 
-// A workload that waits for fsyncs and keeps up needs no more than the volume has, so that case is left out.
+// With sync always, a reduced load is left out: it never exits 0, and its need is not scaled beyond the volume's capacity.
 func TestBadNewsNeverLowersNeed(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(2, 0))
@@ -295,7 +287,7 @@ func TestBadNewsNeverLowersNeed(t *testing.T) {
 		if worse.SyncAlways && worse.Fraction < 1 {
 			continue
 		}
-		if before, after := needOf(s.check(t)), needOf(worse.check(t)); after[0] < before[0] || after[1] < before[1] {
+		if before, after := s.need(t), worse.need(t); after.IOPS < before.IOPS || after.Throughput < before.Throughput {
 			t.Errorf("%s lowers the need from %v to %v:\n%+v", change.name, before, after, s)
 		}
 	}
@@ -310,9 +302,9 @@ func TestOtherVolumesNeverHideSlowOne(t *testing.T) {
 		s.Kind = "NVMe"
 		s.IOPS = lowered(s.IOPS, random)
 		s.Volumes = 1
-		alone := Run(s.check(t)).Status
+		alone := s.verdict(t).Status
 		s.Volumes = 3
-		if together := Run(s.check(t)).Status; alone > results.Warn && together <= results.Warn && !s.sharesBurst() {
+		if together := s.verdict(t).Status; alone > results.Warn && together <= results.Warn && !s.sharesBurst() {
 			t.Errorf("%v alone, but %v beside two others:\n%+v", alone, together, s)
 		}
 	}
@@ -344,7 +336,7 @@ func TestNoPassFarAboveTheLimits(t *testing.T) {
 		if !isFarAbove {
 			continue
 		}
-		if got := Run(s.check(t)).Status; got <= results.Warn {
+		if got := s.verdict(t).Status; got <= results.Warn {
 			t.Errorf("%v for %.0f IOPS and %.0f B/s on %+v:\n%+v", got, need.WriteIOPS, need.WriteThroughput, limits, s)
 		}
 	}

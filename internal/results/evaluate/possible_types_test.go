@@ -182,16 +182,15 @@ func TestEvidenceNamesInstance(t *testing.T) {
 	}
 }
 
-func TestEachVolumeHasItsOwnInstance(t *testing.T) {
-	run := editedCheck(t, "")
-	for _, instance := range []string{"t3.medium", "m6i.large"} {
-		one := editedCheck(t, "", onDisk(ebsModel, 10), onHost(system.EC2, instance), withIOPS(9000))
-		run.Volumes = append(run.Volumes, results.ServerVolume{Recording: one.Recording})
-	}
-	run.SetVolumeType("gp3", 0)
-	for i, want := range []float64{2000, 3600} {
-		if got := SustainedCapacityOf(run.EachVolume()[i], metrics.WriteIOPS).Value; got != want {
-			t.Errorf("volume %d has %v IOPS, want %v", i, got, want)
+func TestPodsOnOneNodeShareItsBaseline(t *testing.T) {
+	for sameKernel, want := range map[int]results.Status{0: results.Pass, 2: results.Warn} {
+		var pods []*results.Run
+		for range 3 {
+			onNode := func(run *results.Run) { run.Colocation.SameKernel = sameKernel }
+			pods = append(pods, editedCheck(t, "gp3", onDisk(ebsModel, 10), onHost(system.EC2, "t3.medium"), onNode))
+		}
+		if got := OfCheck(runtest.Join(pods...)).Verdict.Status; got != want {
+			t.Errorf("with %d other pods on the node: %v, want %v", sameKernel, got, want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ var (
 	overloadedDisk = runtest.Rates{IOPS: 200, Throughput: 300e6}
 )
 
-func separateDisks(t *testing.T, rates ...runtest.Rates) *results.Run {
+func separateDisks(t *testing.T, rates ...runtest.Rates) *results.Check {
 	var volumes []runtest.Volume
 	for _, r := range rates {
 		volumes = append(volumes, runtest.Volume{Alone: r})
@@ -30,7 +30,7 @@ func separateDisks(t *testing.T, rates ...runtest.Rates) *results.Run {
 
 func TestVolumesTogether(t *testing.T) {
 	for name, tt := range map[string]struct {
-		run              *results.Run
+		run              *results.Check
 		want             results.Status
 		iops, throughput Sharing
 		slower           []string
@@ -43,8 +43,8 @@ func TestVolumesTogether(t *testing.T) {
 			separateDisks(t, fastRates, overloadedDisk, fastRates), results.Fail, SeparateLimits, SeparateLimits, []string{"nats-1:/data"},
 		},
 	} {
-		combined := CombinedCapacities(tt.run.Whole())
-		if got := Run(tt.run).Status; got != tt.want || len(combined) != 2 {
+		combined := CombinedCapacities(tt.run)
+		if got := OfCheck(tt.run).Verdict.Status; got != tt.want || len(combined) != 2 {
 			t.Fatalf("%s: %s with %d capacities, want %s", name, got, len(combined), tt.want)
 		}
 		iops := combined[0]
@@ -72,7 +72,7 @@ func TestBusyCPUsAreNoSharedLimit(t *testing.T) {
 	if got := CombinedCapacities(run)[0].Limit; got != SharingUnknown {
 		t.Errorf("the limit is %s", got)
 	}
-	if got := Run(run).Status; got != results.Inconclusive {
+	if got := OfCheck(run).Verdict.Status; got != results.Inconclusive {
 		t.Errorf("the verdict is %s", got)
 	}
 }
@@ -80,22 +80,22 @@ func TestBusyCPUsAreNoSharedLimit(t *testing.T) {
 // No volume can hide behind the others, whatever its position.
 func TestEveryVolumeCounts(t *testing.T) {
 	for name, tt := range map[string]struct {
-		spoil func(*results.ServerVolume)
+		spoil func(*results.Run)
 		want  results.Status
 	}{
-		"no rounds":   {func(v *results.ServerVolume) { v.Rounds = nil }, results.Inconclusive},
-		"lost host":   {func(v *results.ServerVolume) { v.Incidents = []results.Incident{{Kind: results.HostLost}} }, results.Inconclusive},
-		"hung":        {func(v *results.ServerVolume) { v.Incidents = []results.Incident{{Kind: results.Stalled}} }, results.Fail},
-		"not durable": {func(v *results.ServerVolume) { v.Volume.Durability.State = system.NotDurable }, results.Fail},
+		"no rounds":   {func(v *results.Run) { v.Rounds = nil }, results.Inconclusive},
+		"lost host":   {func(v *results.Run) { v.Incidents = []results.Incident{{Kind: results.HostLost}} }, results.Inconclusive},
+		"hung":        {func(v *results.Run) { v.Incidents = []results.Incident{{Kind: results.Stalled}} }, results.Fail},
+		"not durable": {func(v *results.Run) { v.Volume.Durability.State = system.NotDurable }, results.Fail},
 	} {
 		for position := range 3 {
 			run := separateDisks(t, fastRates, fastRates, fastRates)
-			tt.spoil(&run.Volumes[position])
-			worst := WorstVolume(run)
-			if got := Run(run).Status; got != tt.want || worst.Name != run.Volumes[position].Name {
+			tt.spoil(run.Volumes[position])
+			worst := OfCheck(run).Run
+			if got := OfCheck(run).Verdict.Status; got != tt.want || worst.Name != run.Volumes[position].Name {
 				t.Errorf("%s at %d: %s by %s, want %s", name, position, got, worst.Name, tt.want)
 			}
-			if certain, _ := CertainFailure(run.Whole()); certain != (tt.want == results.Fail) {
+			if certain, _ := CertainFailure(run); certain != (tt.want == results.Fail) {
 				t.Errorf("%s at %d: the failure is certain: %t", name, position, certain)
 			}
 		}
@@ -104,14 +104,14 @@ func TestEveryVolumeCounts(t *testing.T) {
 
 func TestServersOnOneFileSystemShareItsSpace(t *testing.T) {
 	run := separateDisks(t, fastRates, fastRates, fastRates)
-	run.Workload.Streams[0].Stored = 10 << 30
 	for sameFileSystem, want := range map[int]results.Status{0: results.Pass, 2: results.Fail} {
 		for i := range run.Volumes {
+			run.Volumes[i].Workload.Streams[0].Stored = 10 << 30
 			run.Volumes[i].Volume.SizeBytes = 20 << 30
 			run.Volumes[i].Volume.AvailableBytes = 20 << 30
 			run.Volumes[i].Colocation.SameFileSystem = sameFileSystem
 		}
-		if got := Run(run).Status; got != want {
+		if got := OfCheck(run).Verdict.Status; got != want {
 			t.Errorf("with %d others on the file system: %s, want %s", sameFileSystem, got, want)
 		}
 	}
@@ -166,7 +166,7 @@ func TestNeedOfAllServers(t *testing.T) {
 
 // Directories on one file system share one burst of writeback and the limits of one type, but each has its own rates.
 func TestDirectoriesOnOneFileSystem(t *testing.T) {
-	newRun := func(queue int) *results.Run {
+	newRun := func(queue int) *results.Check {
 		var volumes []runtest.Volume
 		for _, throughput := range []float64{40e6, 50e6, 60e6} {
 			volumes = append(volumes, runtest.Volume{
@@ -174,23 +174,25 @@ func TestDirectoriesOnOneFileSystem(t *testing.T) {
 			})
 		}
 		run := runtest.Together(t, volumes...)
-		run.Workload.Streams[0].Count = 40
-		run.Workload.Streams[0].Size = 16 << 10
-		for i := range run.Volumes {
-			run.Volumes[i].Colocation.Queue = queue
+		for _, volume := range run.Volumes {
+			volume.Workload.Streams[0].Count = 40
+			volume.Workload.Streams[0].Size = 16 << 10
+			volume.Colocation.Queue = queue
 		}
 		return run
 	}
-	if got := Run(newRun(0)).Status; got != results.Fail {
+	if got := OfCheck(newRun(0)).Verdict.Status; got != results.Fail {
 		t.Errorf("separate file systems: %s", got)
 	}
 	run := newRun(1)
 	const burst = 200e6
-	if wait := *ValueOf(run.EachVolume()[0], metrics.WritebackWait); Run(run).Status != results.Pass || math.Abs(wait-burst/3/40e6) > 1e-6 {
-		t.Errorf("one file system: %s, with a writeback wait of %g s", Run(run).Status, wait)
+	if wait := *ValueOf(run.Volumes[0], metrics.WritebackWait); OfCheck(run).Verdict.Status != results.Pass || math.Abs(wait-burst/3/40e6) > 1e-6 {
+		t.Errorf("one file system: %s, with a writeback wait of %g s", OfCheck(run).Verdict.Status, wait)
 	}
-	run.SetVolumeType("gp2", 200<<30) // 600 IOPS, which suffice for one server
-	if got := Run(run).Status; got != results.Fail {
+	for _, volume := range run.Volumes {
+		volume.SetVolumeType("gp2", 200<<30) // 600 IOPS, which suffice for one server
+	}
+	if got := OfCheck(run).Verdict.Status; got != results.Fail {
 		t.Errorf("one gp2 volume: %s", got)
 	}
 }

@@ -16,9 +16,10 @@ import (
 	"storebench/internal/testutil/runtest"
 )
 
+// readSaved returns the run of the first volume in a result file.
 func readSaved(t *testing.T, name string) *results.Run {
 	t.Helper()
-	return runtest.Read(t, "../testdata/"+name+".json.zst")
+	return runtest.ReadFile(t, "../testdata/"+name+".json.zst").Check.Volumes[0]
 }
 
 func TestSavedWrongPasses(t *testing.T) {
@@ -42,7 +43,7 @@ func TestSavedWrongPasses(t *testing.T) {
 		if tt.volumeType != "" {
 			run.SetVolumeType(tt.volumeType, tt.size)
 		}
-		v := Run(run)
+		v := OfCheck(run.Whole()).Verdict
 		var problem string
 		if problems := v.Problems(); len(problems) > 0 {
 			problem = problems[0].ID()
@@ -81,7 +82,7 @@ func TestSyncAlwaysOnBaseline(t *testing.T) {
 func TestOwnStallsAreNoWarning(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"own-stalls", "pool-fail"} {
-		for _, one := range readSaved(t, "released/second/"+name).EachVolume() {
+		for _, one := range readSaved(t, "released/second/"+name).Whole().Volumes {
 			if stalls := StallsOf(&one.Recording); len(stalls) > 0 || Run(one).Has(RuleStalls) {
 				t.Errorf("%s: %s has the stalls %v", name, one.Name, stalls)
 			}
