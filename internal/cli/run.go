@@ -64,7 +64,7 @@ func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []str
 		"run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
 	addFlag(cmd, &f.memoryDir, "memory-dir", nonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
 	addFlag(cmd, &f.reserve, "min-free", parseReserve,
-		"free space to leave on the volume: a `SIZE` or a percentage (default 5%)")
+		"free space to leave on the volume: a `SIZE` or a percentage (default 5%); 0 also permits a thin pool whose free space is unknown")
 	cmd.Flags().Var(&parsedValue{set: f.addLabel}, "label", "label the run with `KEY=VALUE` (repeatable)")
 	f.out.addTo(cmd, formats)
 	f.out.addVerbosityFlags(cmd)

@@ -13,7 +13,7 @@ import (
 func Example() {
 	run := &results.Run{}
 	run.Incidents = []results.Incident{{Kind: results.Interrupted, Detail: "Ctrl-C"}}
-	if err := report.OfCheck(run).Write(os.Stdout, "brief", page.Options{}); err != nil {
+	if err := report.OfCheck(run.Whole()).Write(os.Stdout, "brief", page.Options{}); err != nil {
 		fmt.Println(err)
 	}
 	// Output:

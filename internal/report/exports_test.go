@@ -490,7 +490,7 @@ func TestCSVOfCheckShowsGroupWithProblem(t *testing.T) {
 	}
 	round := runtest.Round(group("fast", time.Millisecond), group("slow", time.Second))
 	run := runtest.New(t, runtest.Repeat(3, round), "fsync.max < 100ms")
-	rows := csvRows(t, report.OfCheck(run))
+	rows := csvRows(t, report.OfCheck(run.Whole()))
 	want := map[string]string{"metric": "fsync", "group": "slow", "samples": "600", "outcome": "failed"}
 	if countRowsWith(rows, want) != 1 {
 		t.Errorf("got %v, want a row with %v", rows, want)

@@ -48,7 +48,7 @@ func TestRepeatedRunOnOtherHosts(t *testing.T) {
 	for range 2 {
 		rec, err := r.Run(t.Context(), smallSteps())
 		must(t, err)
-		for _, v := range rec.Volumes {
+		for _, v := range rec.Members {
 			if syncs := len(v.Rounds.Readings(metrics.DirSync)); syncs != 2 || len(v.Incidents) > 0 {
 				t.Errorf("%s: %d rounds, incidents %+v", v.Name, syncs, v.Incidents)
 			}

@@ -22,7 +22,7 @@ func ExampleRun() {
 		fmt.Println(err)
 		return
 	}
-	verdict := evaluate.Run(file.Check)
+	verdict := evaluate.OfCheck(file.Check).Verdict
 	fmt.Println(verdict.Status)
 	for _, f := range verdict.With(evaluate.Failed) {
 		fmt.Printf("%s: %s\n", f.ID(), f.Cause.Name)
