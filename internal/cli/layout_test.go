@@ -79,6 +79,35 @@ func TestPlanCoversRealLayouts(t *testing.T) {
 	}
 }
 
+func TestStreamsOnOtherServersHideNoNeed(t *testing.T) {
+	for name, throughput := range map[string]float64{"queue": 206e6, "writeback": 55.3e6} {
+		for _, file := range []string{name + "-alone.yaml", name + "-plus.yaml"} {
+			if got := requirementsOf(t, "--profile "+clusters+file).Throughput.Required; got != throughput {
+				t.Errorf("%s needs %v bytes/s, want %v", file, got, throughput)
+			}
+		}
+	}
+	args := "plan --requirements -v --profile " + clusters + "queue-plus.yaml --volume-type gp3 --volume-size 1TiB"
+	if text, err := executeRoot(t, strings.Fields(args)...); exitCode(err) != exitFail || !strings.Contains(text, "Throughput of n1:") {
+		t.Errorf("%v, want exit code 3 for the throughput of n1:\n%s", err, text)
+	}
+}
+
+func TestStorageLimitOfZeroAdmitsNoStream(t *testing.T) {
+	for conf, want := range map[string]int{
+		"jetstream { max_file_store: 0 }":                                                                              exitFail,
+		"jetstream {}, accounts { A { jetstream { max_file: 0 } } }":                                                   exitFail,
+		"jetstream { max_file_store: -1, limits { max_ha_assets: 0 } }, accounts { A { jetstream { max_file: -1 } } }": 0,
+	} {
+		config := "--nats-config " + tempFile(t, "nats.conf", conf)
+		for _, flags := range []string{config + " --stored 10GiB", config, savedProfile(t, config)} {
+			if _, err := executeRoot(t, strings.Fields("plan --requirements "+flags)...); exitCode(err) != want {
+				t.Errorf("%s with %s: %v, want exit code %d", conf, flags, err, want)
+			}
+		}
+	}
+}
+
 func TestVolumeOfAGrownClusterRunsOut(t *testing.T) {
 	args := "plan --requirements --workload-from " + clusters + "grown --cipher none --rate 500 --servers 5 --volume-type gp3 --volume-size 140GiB"
 	if text, err := executeRoot(t, strings.Fields(args)...); exitCode(err) != exitFail || !strings.Contains(text, "RUNS OUT") {

@@ -144,8 +144,9 @@ func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string
 			return
 		}
 		need := capacity.DecidingNeed{
-			Need: required.Needs[i], Quantity: quantity, Workload: r.Workload, FormatAmount: quantityUnits[quantity].amount,
+			Need: required.Needs[i], Quantity: quantity, FormatAmount: quantityUnits[quantity].amount,
 		}
+		need.Workload = r.serverWith(need.Need)
 		for _, t := range thresholds {
 			if t.String() == need.Threshold {
 				need.From = t
@@ -155,7 +156,7 @@ func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string
 		if need.From.Custom {
 			reason += " (your threshold " + need.Threshold + ")"
 		}
-		reasons = append(reasons, name+": "+reason+".")
+		reasons = append(reasons, name+withPrefix(" of ", need.Server)+": "+reason+".")
 	}
 	add("Throughput", volumetype.Throughput, r.Throughput)
 	add("IOPS", volumetype.IOPS, r.IOPS)
@@ -164,6 +165,16 @@ func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string
 	}
 	add("Latency", volumetype.FsyncLatency, r.FsyncLatency)
 	return reasons
+}
+
+// serverWith returns the workload of the server that has a need.
+func (r Requirements) serverWith(need capacity.Need) workload.Workload {
+	for _, server := range r.Workload.EachServer() {
+		if server.Member == need.Server {
+			return server
+		}
+	}
+	return r.Workload
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.

@@ -63,10 +63,15 @@ func (r Requirements) mainAssumptions() []string {
 	if len(r.sizeAssumptions) < 2 {
 		return r.Assumptions
 	}
+	isAboutSize := map[string]bool{}
+	for _, text := range r.sizeAssumptions {
+		isAboutSize[text] = true
+	}
+	summary := summarizeSizes(r.Workload)
 	main := slices.Clone(r.Assumptions)
 	for i, text := range main {
-		if slices.Contains(r.sizeAssumptions, text) {
-			main[i] = summarizeSizes(r.Workload)
+		if isAboutSize[text] {
+			main[i] = summary
 		}
 	}
 	return unique(main)

@@ -200,7 +200,7 @@ func (r Requirements) describeElections() string {
 		return ""
 	}
 	server := r.Workload.Server
-	groups := r.Workload.RaftGroups()
+	groups := workload.Most(r.Workload, workload.Workload.RaftGroups)
 	remedy := fmt.Sprintf("set max_concurrent_io to %d or more", groups)
 	switch {
 	case server.FixedSemaphore:

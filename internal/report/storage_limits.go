@@ -28,7 +28,11 @@ func describeLimitsToRaise(w workload.Workload, assets *capacity.Shortage) strin
 	for _, use := range w.OutgrownLimits() {
 		// The new size has no space or comma, so that it can be copied into nats.conf.
 		gibibytes := math.Ceil(float64(use.Required()) / (1 << 30))
-		texts = append(texts, fmt.Sprintf("Raise %s from %s to at least %.0fGiB", use.Setting(), formatSpace(use.Limit), gibibytes))
+		limit := formatSpace(use.Limit)
+		if use.Limit == workload.NoStorage {
+			limit = "0"
+		}
+		texts = append(texts, fmt.Sprintf("Raise %s from %s to at least %.0fGiB", use.Setting(), limit, gibibytes))
 	}
 	if assets != nil {
 		texts = append(texts, fmt.Sprintf("Raise max_ha_assets from %.0f to at least %.0f", assets.Offered, assets.Required))

@@ -9,7 +9,7 @@ import (
 // Account is an account that has JetStream.
 type Account struct {
 	Name string
-	// MaxFile is the most bytes that it may store in files, counting every replica, or 0 for no limit.
+	// MaxFile is the most bytes that it may store in files, counting every replica, or 0 for no limit; see workload.NoStorage.
 	MaxFile int64
 }
 

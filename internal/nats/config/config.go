@@ -17,6 +17,7 @@ import (
 	"unicode"
 
 	"storebench/internal/nats/natsfs"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/text/suggest"
 	"storebench/internal/upstream"
 )
@@ -36,7 +37,7 @@ type Config struct {
 	SyncInterval time.Duration
 	// MaxConcurrentIO is max_concurrent_io, or 0 if it is not set. It was added in 2.12.14 and 2.14.4.
 	MaxConcurrentIO int
-	// MaxFileStore is max_file_store in bytes. It is 0 if that is not set, or is not positive.
+	// MaxFileStore is max_file_store in bytes. It is 0 if that is not set or is negative, and workload.NoStorage if it is 0.
 	MaxFileStore int64
 	// MaxHAAssets is max_ha_assets of the limits block. It is 0 if that is not set, or is not positive.
 	MaxHAAssets int
@@ -418,6 +419,7 @@ func (r *reader) readStorageLimit(s setting) int64 {
 	}
 	if size == 0 {
 		r.note("%s: %s is 0, so nats-server stores no messages in files", s.position, s.key)
+		return workload.NoStorage
 	}
 	return max(0, size) // a negative size selects the default
 }

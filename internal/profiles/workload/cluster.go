@@ -1,6 +1,6 @@
 package workload
 
-// This file derives the workload of the busiest server from that of a cluster. layout.go does so where the servers of the
+// This file derives the workload of a server from that of a cluster. layout.go does so where the servers of the
 // streams are known, and placement.go where they are not.
 
 import (
@@ -77,22 +77,17 @@ func (w Workload) Basis() Basis {
 	return ByBound
 }
 
-// placed returns the busiest server of the cluster w in a state.
+// placed returns the most streams of each group that a server of the cluster w holds in a state.
 func (w Workload) placed(state ClusterState) Workload {
 	server := Workload{Server: w.Server, Cluster: &w}
 	basis := w.Basis()
 	switch {
-	case state == AllServers:
-		return w.allServers()
 	case state == Rebalanced && !w.Partial:
-		c := w.costed()
-		server.Streams, server.FitsMaxFileStore = c.busiestOf(c.evenLayout())
+		server.Streams = w.spreadBy(w.evenLayout())
 	case basis == ByLayout && state == OneRemoved:
-		c := w.costed()
-		server.Streams, server.FitsMaxFileStore = c.busiestOf(c.layoutAfterRemoval())
+		server.Streams = w.spreadBy(w.layoutAfterRemoval())
 	case basis == ByLayout:
-		c := w.costed()
-		server.Streams, server.FitsMaxFileStore = c.busiestOf(c.knownLayout())
+		server.Streams = w.spreadBy(w.knownLayout())
 	case basis == ByBound:
 		var held []int
 		held, server.FitsMaxFileStore = w.mostHeld(state == OneRemoved)
@@ -221,27 +216,14 @@ func fractionOf[T ~int | ~int64](count T, fraction float64) T {
 	return T(math.Ceil(float64(count) * fraction * (1 - roundingError)))
 }
 
-// MostWithoutQuorum returns the most streams that stop with one server of the cluster of w, because they have fewer than
-// three replicas.
-func (w Workload) MostWithoutQuorum() int {
+// StreamsWithoutQuorum returns the number of streams that stop with the server of w, because they have fewer than three
+// replicas.
+func (w Workload) StreamsWithoutQuorum() int {
 	const replicasForQuorum = 3
-	whole := w.Whole()
-	servers := [][]int{whole.counts()}
-	switch whole.Basis() {
-	case ByLayout:
-		servers = whole.knownLayout()
-	case ByBound:
-		servers[0], _ = whole.mostHeld(false)
-	}
-	most := 0
-	for _, held := range servers {
-		streams := 0
-		for i, g := range whole.Streams {
-			if g.Replicas < replicasForQuorum {
-				streams += held[i]
-			}
+	return Sum(w, func(g StreamGroup) int {
+		if g.Replicas >= replicasForQuorum {
+			return 0
 		}
-		most = max(most, streams)
-	}
-	return most
+		return g.Count
+	})
 }

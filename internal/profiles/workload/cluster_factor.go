@@ -31,7 +31,7 @@ func (w Workload) ClusterFactors() ClusterFactors {
 	all := cluster.allServers().Demand()
 	own := w.Demand()
 	return ClusterFactors{
-		IOPS:       factor(all.WriteIOPS+all.ReadIOPS, own.WriteIOPS+own.ReadIOPS),
-		Throughput: factor(all.WriteThroughput+all.ReadThroughput, own.WriteThroughput+own.ReadThroughput),
+		IOPS:       factor(all.IOPS(), own.IOPS()),
+		Throughput: factor(all.Throughput(), own.Throughput()),
 	}
 }

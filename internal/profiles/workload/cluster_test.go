@@ -43,14 +43,16 @@ func TestEveryServerHoldsAllStreamsWithAsManyReplicas(t *testing.T) {
 	g.Consumers = []ConsumerGroup{{Count: 43}}
 	w := Workload{Servers: 3, Streams: []StreamGroup{g}}
 	for _, state := range []ClusterState{OneDown, OneRemoved, Rebalanced} {
-		if diff := cmp.Diff([]StreamGroup{g}, w.At(Scenario{State: state}).Streams); diff != "" {
-			t.Errorf("state %d (-want +got):\n%s", state, diff)
+		for _, server := range w.At(Scenario{State: state}).EachServer() {
+			if diff := cmp.Diff([]StreamGroup{g}, server.Streams); diff != "" {
+				t.Errorf("state %d (-want +got):\n%s", state, diff)
+			}
 		}
 	}
 	if got := w.At(Scenario{State: AllUp}).Streams[0].ServerGetRate(); got != 20 {
 		t.Errorf("with all up, a server answers %v gets/s, want a third of 60", got)
 	}
-	if got := w.MostWithoutQuorum(); got != 0 {
+	if got := w.At(Scenario{}).StreamsWithoutQuorum(); got != 0 {
 		t.Errorf("%d streams are unavailable, want none", got)
 	}
 }
@@ -59,7 +61,7 @@ func TestAllServersCountEveryReplica(t *testing.T) {
 	replicated := clusterGroup("r3", 10, 3, 1000)
 	replicated.GetRate = 60
 	w := Workload{Servers: 5, Streams: []StreamGroup{replicated, clusterGroup("r1", 4, 1, 500)}}
-	all := w.At(Scenario{Rate: 2, State: AllServers})
+	all := w.At(Scenario{Rate: 2}).Whole().allServers()
 	gets := Sum(all, StreamGroup.ServerGetRate)
 	if all.StreamCount() != 34 || all.Rate() != 7000 || gets != 120 {
 		t.Errorf("%d replicas store %v msg/s and answer %v gets/s, want 34, 7,000 and 120", all.StreamCount(), all.Rate(), gets)

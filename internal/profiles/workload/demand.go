@@ -38,6 +38,12 @@ type Demand struct {
 	Space float64 `json:"space"`
 }
 
+// IOPS returns the reads and the writes together.
+func (d Demand) IOPS() float64 { return d.WriteIOPS + d.ReadIOPS }
+
+// Throughput returns the reads and the writes together.
+func (d Demand) Throughput() float64 { return d.WriteThroughput + d.ReadThroughput }
+
 // Costs of messages and consumers in nats-server 2.15. With 1,000 msg/s of 1 KiB, a leader writes 2.25 MB/s
 // (raft-propose.written).
 const (
@@ -125,7 +131,7 @@ func (w Workload) DemandOn(fsyncSeconds float64) Demand {
 		RecoveryReads:     float64(w.StoreSize()),
 		BlockLoad:         w.LargestBlockLoad(),
 		LargestSync:       w.largestSync(),
-		Space:             w.RequiredSpace(),
+		Space:             w.space(),
 	}
 }
 
@@ -185,8 +191,11 @@ func (s Server) blockLoad(g StreamGroup) float64 {
 	return block + writeback
 }
 
-// RequiredSpace returns Demand.Space.
-func (w Workload) RequiredSpace() float64 {
+// RequiredSpace returns the highest Demand.Space of the real servers of w.
+func (w Workload) RequiredSpace() float64 { return Most(w, Workload.space) }
+
+// space returns Demand.Space.
+func (w Workload) space() float64 {
 	allocated := float64(Sum(w, StreamGroup.Allocation))
 	if allocated <= 0 { // no group has a known size
 		return 0

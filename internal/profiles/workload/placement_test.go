@@ -175,11 +175,8 @@ func TestNoPlacementExceedsTheBound(t *testing.T) {
 	}
 }
 
-// needsOf returns the amounts from which the requirements of a server follow.
-func needsOf(server Workload) []float64 {
-	d := server.Demand()
-	return []float64{d.WriteIOPS + d.ReadIOPS, d.WriteThroughput + d.ReadThroughput, d.Space, d.ElectionWrites, d.LargestSync}
-}
+// needsOf returns the amounts from which the requirements of the servers of w follow.
+func needsOf(w Workload) []float64 { return w.HighestDemand().values() }
 
 // covers reports whether a server needs at least as much of everything as another, apart from the rounding of rates.
 func covers(server, other Workload) bool {
@@ -261,30 +258,50 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 	}
 }
 
-func TestBusiestCoversEveryServerOfALayout(t *testing.T) {
+func TestEachServerHasItsOwnStreams(t *testing.T) {
 	random := rand.New(rand.NewPCG(4, 4))
-	const clusters = 1000
-	tooLarge := 0
-	for range clusters {
-		w, servers := withRandomLayout(randomCluster(random), random)
-		busiest := w.At(Scenario{})
-		peaks := make([]float64, 3) // IOPS, throughput and space
-		for _, server := range servers {
-			if !covers(busiest, server) {
-				t.Fatalf("a server needs %v, and the busiest only %v, in %+v", needsOf(server), needsOf(busiest), w)
+	for range 300 {
+		w, want := withRandomLayout(randomCluster(random), random)
+		placed := w.At(Scenario{})
+		tested := placed.Bound(func(Workload) []float64 { return nil })
+		for _, got := range [][]Workload{placed.EachServer(), tested.EachServer()} {
+			for s, server := range want {
+				i := slices.IndexFunc(got, func(other Workload) bool { return other.Member == fmt.Sprint("n", s) })
+				if i < 0 && server.Streams != nil || i >= 0 && !(covers(got[i], server) && covers(server, got[i])) {
+					t.Fatalf("n%d is not %+v in %+v", s, server, got)
+				}
 			}
-			for i := range peaks {
-				peaks[i] = max(peaks[i], needsOf(server)[i])
-			}
-		}
-		if !slices.EqualFunc(needsOf(busiest)[:3], peaks, func(need, peak float64) bool { return need <= 1.5*peak }) {
-			tooLarge++
 		}
 	}
-	t.Logf("%d of %d need over 1.5 times a real peak", tooLarge, clusters)
-	// The most demanding stream is added whole, which can weigh heavily on a server with few streams.
-	if tooLarge > 3*clusters/100 {
-		t.Errorf("%d of %d clusters need over 1.5 times the peak of a real server", tooLarge, clusters)
+}
+
+func TestUntestedServers(t *testing.T) {
+	bulky := clusterGroup("bulky", 1, 1, 100)
+	bulky.Size = 1 << 20
+	bulky.Layout = map[string]int{"n1": 1}
+	chatty := clusterGroup("chatty", 5, 1, 1000)
+	chatty.Layout = map[string]int{"n2": 5}
+	tested := Workload{Streams: []StreamGroup{bulky, chatty}}.At(Scenario{}).Bound(func(Workload) []float64 { return nil })
+	if got := tested.UntestedServers(); got != nil {
+		t.Errorf("%+v does not cover %q", tested.Streams, got)
+	}
+	if got := tested.Only("chatty").UntestedServers(); !slices.Equal(got, []string{"n1"}) {
+		t.Errorf("without the large messages, the untested servers are %q, want n1", got)
+	}
+}
+
+func TestAnyServerMayBeRemoved(t *testing.T) {
+	var w Workload
+	for i, size := range []units.Size{100 * gib, 90 * gib, gib, gib} {
+		g := limitedGroup(fmt.Sprint("g", i), 1, 1, size)
+		g.Layout = map[string]int{fmt.Sprint("n", i): 1}
+		w.Streams = append(w.Streams, g)
+	}
+	w.Streams[2].Rate = 1e5
+	w.Streams[3].Consumers = []ConsumerGroup{{Count: 1000}}
+	reserved := func(server Workload) units.Size { return Sum(server, StreamGroup.Reserved) }
+	if got := Most(w.At(Scenario{State: OneRemoved}), reserved); got != 190*gib {
+		t.Errorf("a server reserves up to %s, want the 190 GiB of the two largest", got)
 	}
 }
 

@@ -184,6 +184,14 @@ func (w Workload) RandomReadThroughput() float64 {
 	return rate
 }
 
+// LargestRandomReads returns the part of RandomReadThroughput that the stream with the most of it causes.
+func (w Workload) LargestRandomReads() (largest float64) {
+	for i, r := range w.RandomReads() {
+		largest = max(largest, r.Throughput()/float64(w.Streams[i].Count))
+	}
+	return largest
+}
+
 // setCacheMissRatios sets the CacheMissRatio of groups that share an LRU cache of cacheBytes.
 //
 // It uses Che's approximation: the cache holds exactly the blocks that were used within the time that it
@@ -266,15 +274,24 @@ func (w Workload) MemoryToCache() (memory float64, known bool) {
 	return cacheAndHeap + indexes, true
 }
 
-// RequiredMemory returns MemoryToCache with the Margin, in whole GiB. It is 0 without gets and KV puts, or if the size
-// of a working set is unknown.
+// RequiredMemory returns the highest MemoryToCache of the real servers of w with the Margin, in whole GiB. It is 0 without
+// gets and KV puts, or if the size of a working set is unknown.
 func (w Workload) RequiredMemory() float64 {
 	const gib = 1 << 30
-	bytes, known := w.MemoryToCache()
-	if !known || !w.HasRandomReads() {
+	if !w.HasRandomReads() {
 		return 0
 	}
-	return math.Ceil(Margin*bytes/gib) * gib
+	most := 0.0
+	for _, server := range w.EachServer() {
+		bytes, known := server.MemoryToCache()
+		if !known {
+			return 0
+		}
+		if server.HasRandomReads() {
+			most = max(most, bytes)
+		}
+	}
+	return math.Ceil(Margin*most/gib) * gib
 }
 
 // WithoutPageCache returns w on a server that can cache no block.

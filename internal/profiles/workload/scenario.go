@@ -23,7 +23,7 @@ func (s Scenario) In(state ClusterState) Scenario {
 	return s
 }
 
-// ClusterState is a state of a cluster, for which Workload.At finds the busiest server.
+// ClusterState is a state of a cluster, in which Workload.At places the streams.
 type ClusterState int
 
 // The states of a cluster.
@@ -35,13 +35,12 @@ const (
 	OneRemoved
 	// Rebalanced is OneDown after an operator has moved the streams so that all servers have a similar load.
 	Rebalanced
-	// AllServers selects no server, but the load of all together. That is what a shared storage backend must deliver.
-	AllServers
 )
 
-// At returns the workload of the busiest server in a scenario. It is the only way to derive another load.
+// At returns the most streams of each group that a server holds in a scenario. It is the only way to derive another load.
+// With a layout, no single server may hold all of those: EachServer returns the real ones, and Bound the load for a check.
 //
-// It starts from the whole cluster, changes the load, and then places the streams. If w is already the busiest server of a
+// It starts from the whole cluster, changes the load, and then places the streams. If w already belongs to a
 // cluster, At keeps its Server settings but takes the streams from w.Cluster. The result shares nothing with w.
 func (w Workload) At(s Scenario) Workload {
 	cluster := w.Whole().Clone()

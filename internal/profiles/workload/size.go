@@ -69,36 +69,36 @@ func (w Workload) HasUnboundedStream() bool {
 
 // sizeWithoutAcks returns the bytes that g holds if no ack removes a message: Stored if that is set, and
 // otherwise what the tightest limit allows. Without any limit, it returns 0 and Unbounded.
-func (g StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
+//
+// Every part of the model asks for this size, so it does not copy g or compute a limit that is not set.
+func (g *StreamGroup) sizeWithoutAcks() (size units.Size, basis SizeBasis) {
 	if g.Stored > 0 {
 		return g.Stored, ByStored
 	}
-	c := g.Config
-	record := float64(g.RecordSize())
-	streams := float64(g.Count)
-	erasesEveryMessage := g.Rate > 0 && g.keptRate() == 0
-	fullHistory := g.fullHistoryBytes()
-	limits := []struct {
-		basis SizeBasis
-		isSet bool
-		bytes float64
-	}{
-		{ByMaxBytes, c.MaxBytes > 0, streams * float64(c.MaxBytes)},
-		{ByMaxMsgs, c.MaxMsgs > 0, streams * float64(c.MaxMsgs) * record},
-		{ByMaxAge, c.MaxAge > 0, g.KeptBytes(time.Duration(c.MaxAge))},
-		{ByKeys, fullHistory > 0, fullHistory},
-		{ByDeletes, erasesEveryMessage, 0},
-	}
-	for _, limit := range limits {
-		if !limit.isSet {
-			continue
-		}
-		allowed := cappedSize(limit.bytes)
+	limitTo := func(bytes float64, setting SizeBasis) {
+		allowed := cappedSize(bytes)
 		isFirstLimit := basis == Unbounded
 		if isFirstLimit || allowed < size {
 			size = allowed
-			basis = limit.basis
+			basis = setting
 		}
+	}
+	c := &g.Config
+	if c.MaxBytes > 0 {
+		limitTo(float64(g.Count)*float64(c.MaxBytes), ByMaxBytes)
+	}
+	if c.MaxMsgs > 0 {
+		limitTo(float64(g.Count)*float64(c.MaxMsgs)*float64(g.RecordSize()), ByMaxMsgs)
+	}
+	if c.MaxAge > 0 {
+		limitTo(g.KeptBytes(time.Duration(c.MaxAge)), ByMaxAge)
+	}
+	if c.MaxMsgsPerSubject > 0 && g.fullHistoryBytes() > 0 {
+		limitTo(g.fullHistoryBytes(), ByKeys)
+	}
+	erasesEveryMessage := g.Rate > 0 && g.EraseRate == g.Rate
+	if erasesEveryMessage {
+		limitTo(0, ByDeletes)
 	}
 	return size, basis
 }

@@ -7,6 +7,10 @@ import (
 	"storebench/internal/text/units"
 )
 
+// NoStorage stands for a storage limit of 0 in nats.conf, with which nats-server refuses every stream (checkBytesLimits in
+// jetstream.go). In a workload, 0 means that there is no limit, and one byte admits no message either.
+const NoStorage = 1
+
 // Account is an account whose storage is limited.
 type Account struct {
 	Name string `yaml:"name,omitempty" json:"name,omitempty"` // empty if the source does not report it
@@ -63,33 +67,44 @@ func (u StorageUse) total(w Workload, bytes func(StreamGroup) units.Size) units.
 	}))
 }
 
-// StorageUses returns what w counts against each of its limits, the fullest first.
-func (w Workload) StorageUses() (uses []StorageUse) {
-	if w.Server.MaxFileStore > 0 {
-		uses = append(uses, StorageUse{Limit: w.Server.MaxFileStore})
-	}
-	for _, a := range w.Whole().Accounts {
-		uses = append(uses, StorageUse{Account: &a, Limit: a.MaxFile, Reserved: a.ReservedElsewhere, Full: a.FullElsewhere})
-	}
+// of returns u with the bytes of the groups of w added.
+func (u StorageUse) of(w Workload) StorageUse {
 	// Both sizes are 0 for streams without limits.
-	peak := func(g StreamGroup) units.Size {
+	peak := u.total(w, func(g StreamGroup) units.Size {
 		size, _ := g.PeakSize()
 		return size
-	}
-	steady := func(g StreamGroup) units.Size {
+	})
+	steady := u.total(w, func(g StreamGroup) units.Size {
 		size, _ := g.FullSize()
 		return size
+	})
+	u.Reserved += u.total(w, StreamGroup.Reserved)
+	u.Full += peak
+	u.Backlog = peak - steady
+	oneMessageEach := u.total(w, func(g StreamGroup) units.Size { return g.Size })
+	if oneMessageEach > u.Limit { // such a limit is too low even for streams of unknown size
+		u.Full = max(u.Full, oneMessageEach)
 	}
-	for i := range uses {
-		u := &uses[i]
-		u.Reserved += u.total(w, StreamGroup.Reserved)
-		u.Full += u.total(w, peak)
-		u.Backlog = u.total(w, peak) - u.total(w, steady)
-		if u.Account == nil && w.FitsMaxFileStore {
-			u.Reserved = min(u.Reserved, u.Limit)
-			u.Full = min(u.Full, u.Limit)
-			u.Backlog = min(u.Backlog, u.Full)
+	if u.Account == nil && w.FitsMaxFileStore {
+		u.Reserved = min(u.Reserved, u.Limit)
+		u.Full = min(u.Full, u.Limit)
+		u.Backlog = min(u.Backlog, u.Full)
+	}
+	return u
+}
+
+// StorageUses returns what w counts against each of its limits, the fullest first. For max_file_store, that is the use of
+// its fullest real server.
+func (w Workload) StorageUses() (uses []StorageUse) {
+	if w.Server.MaxFileStore > 0 {
+		var onServers []StorageUse
+		for _, server := range w.EachServer() {
+			onServers = append(onServers, StorageUse{Limit: w.Server.MaxFileStore}.of(server))
 		}
+		uses = append(uses, slices.MaxFunc(onServers, func(a, b StorageUse) int { return cmp.Compare(a.Required(), b.Required()) }))
+	}
+	for _, a := range w.Whole().Accounts {
+		uses = append(uses, StorageUse{Account: &a, Limit: a.MaxFile, Reserved: a.ReservedElsewhere, Full: a.FullElsewhere}.of(w))
 	}
 	fraction := func(u StorageUse) float64 { return float64(u.Required()) / float64(u.Limit) }
 	slices.SortStableFunc(uses, func(a, b StorageUse) int { return cmp.Compare(fraction(b), fraction(a)) })
@@ -106,16 +121,30 @@ func (w Workload) OutgrownLimits() (outgrown []StorageUse) {
 	return outgrown
 }
 
-// HAAssets returns the streams and consumers on a server that count against max_ha_assets. Those are the replicated ones
-// (exceedsMaxHAAssets in nats-server's jetstream_cluster.go).
+// HAAssets returns the most streams and consumers on a server that count against max_ha_assets. Those are the replicated
+// ones (exceedsMaxHAAssets in nats-server's jetstream_cluster.go).
 func (w Workload) HAAssets() int {
 	const metaGroups = 1
-	return w.RaftGroups() - metaGroups
+	return Most(w, Workload.RaftGroups) - metaGroups
 }
 
 // FillSeconds returns the time in which the streams grow from empty to the limit of u, or 0 if they never do.
 // Streams of unknown size count too, and those on other servers as full.
-func (w Workload) FillSeconds(u StorageUse) float64 {
+func (w Workload) FillSeconds(u StorageUse) (earliest float64) {
+	if u.Account != nil {
+		return w.fillSeconds(u)
+	}
+	for _, server := range w.EachServer() {
+		seconds := server.fillSeconds(u)
+		if earliest == 0 || seconds > 0 && seconds < earliest {
+			earliest = seconds
+		}
+	}
+	return earliest
+}
+
+// fillSeconds is FillSeconds for one server, or for an account.
+func (w Workload) fillSeconds(u StorageUse) float64 {
 	free := u.Limit
 	if u.Account != nil {
 		free -= u.Account.FullElsewhere

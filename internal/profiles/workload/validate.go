@@ -126,6 +126,8 @@ func (v *Validator) checkServer(s Server) {
 
 // checkCluster records an error if the streams of w cannot be placed on its servers.
 func (v *Validator) checkCluster(w Workload) {
+	named := len(w.LayoutServers())
+	v.Require(named <= MaxServers, "servers", "a cluster may have up to %d servers, but the layouts name %d", MaxServers, named)
 	if w.Servers == 0 {
 		return
 	}

@@ -14,7 +14,7 @@ import (
 // Workload is what one nats-server stores and how it is configured. All its stream groups run at once.
 type Workload struct {
 	// Servers is the size of the cluster over which the streams are spread, or 0 if one server holds them all. Only the
-	// busiest server of a cluster can be run or sized; see At.
+	// load of a server can be run or sized; see At.
 	Servers int `yaml:"servers,omitempty" json:"servers,omitempty"`
 	// Partial is set if the streams were read from only some servers of a cluster. They are then never spread further.
 	Partial bool          `yaml:"partial,omitempty" json:"partial,omitempty"`
@@ -22,10 +22,12 @@ type Workload struct {
 	Streams []StreamGroup `yaml:"streams" json:"streams"`
 	// Accounts are those whose storage is limited.
 	Accounts []Account `yaml:"accounts,omitempty" json:"accounts,omitempty"`
-	// Cluster is set if this is the workload of a cluster's busiest server. It has the accounts, and is never changed.
+	// Cluster is set if this workload stands for the servers of a cluster. It has the accounts, and is never changed.
 	Cluster *Workload `yaml:"-" json:"cluster,omitempty"`
-	// FitsMaxFileStore is set on the busiest server if its cluster has room for every stream within max_file_store, even
-	// if the streams that this server stands for exceed that together.
+	// Member is the name of the server, if this is one of the real servers of a layout; see EachServer.
+	Member string `yaml:"-" json:"-"`
+	// FitsMaxFileStore is set if a cluster without a layout has room for every stream within max_file_store, even if
+	// the streams that this workload stands for exceed that together.
 	FitsMaxFileStore bool `yaml:"-" json:"fits_max_file_store,omitempty"`
 }
 

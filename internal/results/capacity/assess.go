@@ -56,7 +56,10 @@ func Assess(load workload.Workload, thresholds []profiles.Threshold, volume Supp
 func sizingOn(volume Supply, load workload.Workload, thresholds []profiles.Threshold) sizing {
 	s := newSizing(load, thresholds)
 	if volume.longQueue {
-		s.burst = load.LongQueueBurst(volume.writebackAge)
+		for i, server := range s.servers {
+			age := volume.writebackAge
+			s.servers[i].burst = max(server.workload.LongQueueBurst(age), server.quieter.LongQueueBurst(age))
+		}
 	}
 	return s
 }
@@ -66,7 +69,7 @@ func (s sizing) assess(volume Supply) Assessment { return s.compare(s.requiremen
 // compare is assess for requirements that have already been computed.
 func (s sizing) compare(required Requirements, volume Supply) Assessment {
 	a := Assessment{Required: required, Status: results.Pass}
-	a.compareSpace(s.workload, volume)
+	a.compareSpace(s, volume)
 	a.compareSpeed(s, volume)
 	a.compareLimits(s.workload)
 	switch {
@@ -78,11 +81,12 @@ func (s sizing) compare(required Requirements, volume Supply) Assessment {
 	return a
 }
 
-func (a *Assessment) compareSpace(load workload.Workload, volume Supply) {
-	if size := VolumeSize(load); volume.Size > 0 && size > volume.Size {
+func (a *Assessment) compareSpace(s sizing, volume Supply) {
+	size := VolumeSize(s.fullest().workload)
+	if volume.Size > 0 && size > volume.Size {
 		a.Short = append(a.Short, Shortage{Resource: Space, Required: size, Offered: volume.Size})
 	}
-	if load.HasUnboundedStream() {
+	if s.workload.HasUnboundedStream() {
 		a.Unknown = append(a.Unknown, Space)
 	}
 }
@@ -125,11 +129,18 @@ func (a *Assessment) compareLimits(load workload.Workload) {
 			Resource: StorageLimit, Required: float64(use.Required()), Offered: float64(use.Limit), Setting: use.Setting(),
 		})
 	}
-	if limit := load.Server.MaxHAAssets; limit > 0 && load.HAAssets() > limit {
-		a.Short = append(a.Short, Shortage{
-			Resource: HAAssets, Required: float64(load.HAAssets()), Offered: float64(limit), Setting: "max_ha_assets",
-		})
+	if short := tooManyAssets(load); short != nil {
+		a.Short = append(a.Short, *short)
 	}
+}
+
+// tooManyAssets returns the shortage of a load that exceeds max_ha_assets, or nil.
+func tooManyAssets(load workload.Workload) *Shortage {
+	limit := load.Server.MaxHAAssets
+	if limit == 0 || load.HAAssets() <= limit {
+		return nil
+	}
+	return &Shortage{Resource: HAAssets, Required: float64(load.HAAssets()), Offered: float64(limit), Setting: "max_ha_assets"}
 }
 
 // shortOf returns the first shortage of one of the resources, or nil.

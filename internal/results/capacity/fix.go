@@ -187,18 +187,31 @@ func RequireFor(run *results.Run) Requirements {
 	return s.requirements()
 }
 
-// sizingOfRun returns the volume of a run, and the sizing of the load that ran on it. The verdict rests on the demand
-// that the run measured, so the sizing has that demand wherever it exceeds the formula's.
+// sizingOfRun returns the volume of a run, and the sizing of the servers whose load ran on it. The verdict rests on the
+// demand that the run measured. Wherever that exceeds the formula's, each server's demand is raised by the same factor.
 func sizingOfRun(run *results.Run, thresholds []profiles.Threshold) (sizing, Supply) {
 	measured, _ := measuredVolumeOf(run) // a rate that was not measured is 0, and so too low
 	volume := measured.supplyFor(run)
 	s := sizingOn(volume, run.Workload, thresholds)
-	if demand := evaluate.DemandOf(&run.Recording); demand != nil {
-		s.demand.WriteIOPS = max(s.demand.WriteIOPS, demand.WriteIOPS)
-		s.demand.ReadIOPS = max(s.demand.ReadIOPS, demand.ReadIOPS)
-		s.demand.WriteThroughput = max(s.demand.WriteThroughput, demand.WriteThroughput)
-		s.demand.ReadThroughput = max(s.demand.ReadThroughput, demand.ReadThroughput)
+	demand := evaluate.DemandOf(&run.Recording)
+	if demand == nil {
+		return s, volume
 	}
+	raised := func(own, modeled, measured float64) float64 {
+		if modeled == 0 {
+			return max(own, measured)
+		}
+		return max(own, own/modeled*measured)
+	}
+	modeled := newServerSizing(run.Workload).demand
+	for i := range s.servers {
+		own := &s.servers[i].demand
+		own.WriteIOPS = raised(own.WriteIOPS, modeled.WriteIOPS, demand.WriteIOPS)
+		own.ReadIOPS = raised(own.ReadIOPS, modeled.ReadIOPS, demand.ReadIOPS)
+		own.WriteThroughput = raised(own.WriteThroughput, modeled.WriteThroughput, demand.WriteThroughput)
+		own.ReadThroughput = raised(own.ReadThroughput, modeled.ReadThroughput, demand.ReadThroughput)
+	}
+	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
 	return s, volume
 }
 

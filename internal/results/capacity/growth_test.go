@@ -80,7 +80,7 @@ func TestClusterStates(t *testing.T) {
 	if math.Abs(c.RefillSeconds-stored/100e6) > 1 {
 		t.Errorf("the refill takes %v s, want %v", c.RefillSeconds, stored/100e6)
 	}
-	if got := capacity.RefillSeconds(server, load/2); got != 0 {
+	if _, got := capacity.Refill(server, load/2); got != 0 {
 		t.Errorf("an overloaded volume refills in %v s, want no estimate", got)
 	}
 }

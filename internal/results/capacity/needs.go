@@ -29,6 +29,8 @@ type Need struct {
 	Required float64 `json:"required"`
 	// Threshold is the text of the threshold that decides Required, if one does.
 	Threshold string `json:"threshold,omitempty"`
+	// Server is the name of the server with the highest such need, if the layout is known.
+	Server string `json:"server,omitempty"`
 }
 
 // Purpose is what a need is for.
@@ -216,11 +218,9 @@ const (
 
 // iopsNeeds returns the IOPS that a running server needs. No need depends on the throughput of the volume: a
 // higher load could otherwise require more throughput, but fewer IOPS.
-func (s sizing) iopsNeeds() []Need {
-	load := s.demand.WriteIOPS + s.demand.ReadIOPS
-	iopsAt := func(rate float64) float64 {
-		return s.workload.Alone().At(workload.Scenario{Rate: rate / s.workload.Rate()}).Demand().WriteIOPS
-	}
+func (s serverSizing) iopsNeeds() []Need {
+	load := s.demand.IOPS()
+	iopsAt := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
 	serialFsyncs := s.utilizationNeed(s.workload.SerialFsyncs()*fsyncWrites, metrics.StreamUtilization)
 	serialFsyncs.Purpose = ForSerialFsyncs
 	needs := []Need{
@@ -239,8 +239,8 @@ func (s sizing) iopsNeeds() []Need {
 }
 
 // throughputNeeds returns the bytes per second that a running server needs.
-func (s sizing) throughputNeeds() []Need {
-	load := s.demand.WriteThroughput + s.demand.ReadThroughput
+func (s serverSizing) throughputNeeds() []Need {
+	load := s.demand.Throughput()
 	return []Need{
 		s.utilizationNeed(load, metrics.ThroughputUtilization),
 		s.randomReadsNeed(load),
@@ -257,11 +257,9 @@ func (s sizing) throughputNeeds() []Need {
 
 // fsyncRateNeeds returns the needs for a low fsync latency. They are rates of consecutive fsyncs, so that the largest
 // is the strictest, as for the other quantities.
-func (s sizing) fsyncRateNeeds() []Need {
+func (s serverSizing) fsyncRateNeeds() []Need {
 	w := s.workload
-	fsyncsAt := func(rate float64) float64 {
-		return w.Alone().At(workload.Scenario{Rate: rate / w.Rate()}).SerialFsyncs()
-	}
+	fsyncsAt := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
 	needs := []Need{
 		s.utilizationNeed(w.SerialFsyncs(), metrics.StreamUtilization),
 		s.thresholdNeed(ForPublishRate, 0, "publish_rate", fsyncsAt),
@@ -273,10 +271,18 @@ func (s sizing) fsyncRateNeeds() []Need {
 	return append(needs, s.userLatencyNeed())
 }
 
+// atRate returns the workload of the server with its rates scaled to a total in msg/s.
+func (s serverSizing) atRate(rate float64) workload.Workload {
+	if s.workload.Rate() == 0 { // a server of a layout may hold only idle streams
+		return s.workload
+	}
+	return s.workload.Alone().At(workload.Scenario{Rate: rate / s.workload.Rate()})
+}
+
 // thresholdNeed returns the need of the strictest threshold with the given ID, including the margin. Required
 // is 0 if there is no such threshold. rateFor returns the rate, such as IOPS, at which a volume just meets a
 // threshold with the given absolute value. demand is only copied to the result.
-func (s sizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFor func(value float64) float64) Need {
+func (s serverSizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFor func(value float64) float64) Need {
 	n := Need{Purpose: purpose, Demand: demand}
 	for _, t := range s.thresholds {
 		if !t.HasID(id) || t.Value == 0 || !purpose.mustMeet(t) {
@@ -296,7 +302,7 @@ func (s sizing) thresholdNeed(purpose Purpose, demand float64, id string, rateFo
 
 // utilizationNeed returns the need to keep a steady demand within the utilization that the thresholds on
 // metric allow. Without such a threshold, the demand may use the whole volume.
-func (s sizing) utilizationNeed(demand float64, metric metrics.Metric) Need {
+func (s serverSizing) utilizationNeed(demand float64, metric metrics.Metric) Need {
 	rateFor := func(utilization float64) float64 { return demand / utilization }
 	n := s.thresholdNeed(ForSteadyLoad, demand, string(metric), rateFor)
 	hasThreshold := n.Required != 0
@@ -318,7 +324,7 @@ func rateToFinish(load, work float64) func(seconds float64) float64 {
 }
 
 // transferNeed returns the IOPS that a throughput in bytes per second takes, beside the small writes of the workload.
-func (s sizing) transferNeed(throughput float64) Need {
+func (s serverSizing) transferNeed(throughput float64) Need {
 	smallWrites := max(0, s.demand.WriteIOPS-s.demand.WriteThroughput/workload.RequestSize)
 	return Need{Purpose: ForThroughput, Required: math.Ceil(throughput/workload.RequestSize + smallWrites)}
 }
@@ -326,7 +332,7 @@ func (s sizing) transferNeed(throughput float64) Need {
 // blockLoadNeed returns the need to read a cold block while writes wait; load and work are as in rateToFinish.
 // If the streams read cold blocks all the time, more than 1% of the writes wait, so the p99 threshold applies
 // too.
-func (s sizing) blockLoadNeed(load, work float64) Need {
+func (s serverSizing) blockLoadNeed(load, work float64) Need {
 	n := s.thresholdNeed(ForBlockLoad, load, "block_write.max", rateToFinish(load, work))
 	frequent := s.thresholdNeed(ForBlockLoad, load, "block_write.p99", rateToFinish(load, work))
 	readsColdBlocks := s.demand.ReadThroughput > 0
@@ -337,7 +343,7 @@ func (s sizing) blockLoadNeed(load, work float64) Need {
 }
 
 // minRateNeed returns the need of the strictest threshold on the given rates of the volume itself.
-func (s sizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
+func (s serverSizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
 	for _, metric := range candidates {
 		n := s.thresholdNeed(ForThreshold, 0, string(metric), func(rate float64) float64 { return rate })
 		if n.Required > highest.Required {
@@ -350,7 +356,7 @@ func (s sizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
 // backlogNeed returns the need to write and read every message of the queues, besides a load in bytes per
 // second. The demand omits this I/O, because messages are deleted before their writeback while consumers keep
 // up.
-func (s sizing) backlogNeed(load float64) Need {
+func (s serverSizing) backlogNeed(load float64) Need {
 	written := workload.Sum(s.workload, func(g workload.StreamGroup) float64 {
 		peak, _ := g.PeakSize() // 0 for streams without limits
 		switch {
@@ -368,8 +374,8 @@ func (s sizing) backlogNeed(load float64) Need {
 }
 
 // sequentialLoad returns the bytes per second that the workload writes and reads, without its random reads.
-func (s sizing) sequentialLoad() float64 {
-	return s.demand.WriteThroughput + s.demand.ReadThroughput - s.demand.RandomReads
+func (s serverSizing) sequentialLoad() float64 {
+	return s.demand.Throughput() - s.demand.RandomReads
 }
 
 // streamEfficiency is the fraction of a volume's throughput at which one stream loads blocks, one at a time. On volumes
@@ -378,11 +384,8 @@ const streamEfficiency = 0.6
 
 // randomReadsNeed returns the need of the stream with the most random reads, which cannot keep the volume busy. load
 // is the bytes per second of the whole workload.
-func (s sizing) randomReadsNeed(load float64) Need {
-	var busiest float64
-	for i, reads := range s.workload.RandomReads() {
-		busiest = max(busiest, reads.Throughput()/float64(s.workload.Streams[i].Count))
-	}
+func (s serverSizing) randomReadsNeed(load float64) Need {
+	busiest := s.workload.LargestRandomReads()
 	if busiest == 0 {
 		return Need{}
 	}
@@ -394,7 +397,7 @@ func (s sizing) randomReadsNeed(load float64) Need {
 
 // cacheMissBurstNeed returns the need to answer a burst of uncached gets, for which publishes wait. load is the bytes per
 // second of the whole workload.
-func (s sizing) cacheMissBurstNeed(load float64) Need {
+func (s serverSizing) cacheMissBurstNeed(load float64) Need {
 	rateFor := func(seconds float64) float64 {
 		burst := s.workload.LargestCacheMissBurst(seconds)
 		otherLoad := load - burst.MeanBytes/seconds
@@ -405,17 +408,22 @@ func (s sizing) cacheMissBurstNeed(load float64) Need {
 
 // syncThroughput returns the bytes per second with which the periodic sync of the busiest stream ends within some
 // seconds. The stream is blocked during its sync, but the others go on.
-func (s sizing) syncThroughput(seconds float64) float64 {
+func (s serverSizing) syncThroughput(seconds float64) float64 {
 	const writtenAndRead = 2
 	dirtyAge := min(workload.WritebackAge, s.workload.Server.SyncInterval.Period())
 	own := writtenAndRead * s.demand.LargestSync / dirtyAge.Seconds()
-	others := max(0, s.demand.WriteThroughput+s.demand.ReadThroughput-own)
+	others := max(0, s.demand.Throughput()-own)
 	return rateToFinish(others, s.demand.LargestSync)(seconds)
+}
+
+// syncThroughput returns the most that any server needs for its periodic sync.
+func (s sizing) syncThroughput(seconds float64) float64 {
+	return s.most(func(server serverSizing) float64 { return server.syncThroughput(seconds) })
 }
 
 // fsyncThresholdID returns the ID of the thresholds that fsyncs must meet. Unless messages wait for fsyncs,
 // only the median counts, and a volume that meets the requirements may get a warning about the p99.
-func (s sizing) fsyncThresholdID() string {
+func (s serverSizing) fsyncThresholdID() string {
 	if s.workload.WaitsForFsync() {
 		return "fsync.p99"
 	}
@@ -424,7 +432,7 @@ func (s sizing) fsyncThresholdID() string {
 
 // userLatencyNeed returns, as a rate of consecutive fsyncs, the need of the user's strictest threshold on their latency.
 // A volume whose median exceeds such a threshold fails it, whichever statistic it is about.
-func (s sizing) userLatencyNeed() (highest Need) {
+func (s serverSizing) userLatencyNeed() (highest Need) {
 	for _, t := range s.thresholds {
 		if !limitsFsyncLatency(t) {
 			continue

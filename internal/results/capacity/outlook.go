@@ -19,7 +19,7 @@ type Request struct {
 	HostMemory int64
 }
 
-// loadIn returns the workload of the busiest server in a month.
+// loadIn returns the workload that stands for the servers in a month.
 func (r Request) loadIn(month int) workload.Workload {
 	load := r.Workload.At(workload.Growth(r.Growth.FactorIn(month)))
 	load.AssumeMemory(r.HostMemory)
@@ -31,7 +31,8 @@ type Outlook struct {
 	// Status is Fail if today's load exceeds the given volume or a limit, and Warn if a later one within the period
 	// does. It is Incomplete, unless it is Fail, if the requirements may be too low or the given volume cannot be judged.
 	Status results.Status `json:"verdict"`
-	// Workload is that of one server, at the end of the period of growth.
+	// Workload has the most streams of each group that a server holds, at the end of the period of growth. Demand has the
+	// most that a real server causes.
 	Workload workload.Workload `json:"workload"`
 	Demand   workload.Demand   `json:"demand"`
 	Recommendation
@@ -61,11 +62,11 @@ func NewOutlook(r Request) (Outlook, error) {
 		return Outlook{}, err
 	}
 	o := Outlook{
-		Workload: load, Demand: load.Demand(), Recommendation: recommendation,
+		Workload: load, Demand: load.HighestDemand(), Recommendation: recommendation,
 		Missing:      evaluate.MissingFor(load, r.Thresholds, profiles.ForVolume(load)),
 		Alternatives: alternativesOf(load, r.Thresholds, recommendation.Requirements),
 	}
-	o.TooManyAssets = Assess(load, r.Thresholds, Supply{}).shortOf(HAAssets)
+	o.TooManyAssets = tooManyAssets(load)
 	o.addForecast(r)
 	if r.Workload.Cluster != nil {
 		throughput := recommendation.First().supply.amounts().Throughput

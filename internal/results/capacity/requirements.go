@@ -103,58 +103,134 @@ func (r Requirement) Of(purpose Purpose) float64 {
 	return 0
 }
 
-// strictest returns the requirement that covers all needs, and omits those that require nothing.
-func strictest(needs ...Need) Requirement {
-	needs = slices.DeleteFunc(needs, func(n Need) bool { return n.Required == 0 })
-	if len(needs) == 0 {
+// strictest returns the requirement that covers all needs. It keeps the highest need for each purpose, and omits those
+// that require nothing.
+func strictest(needs []Need) Requirement {
+	var highest []Need
+	for _, n := range needs {
+		i := slices.IndexFunc(highest, func(other Need) bool { return other.Purpose == n.Purpose })
+		switch {
+		case i < 0 && n.Required > 0:
+			highest = append(highest, n)
+		case i >= 0 && n.Required > highest[i].Required:
+			highest[i] = n
+		}
+	}
+	if len(highest) == 0 {
 		return Requirement{}
 	}
-	decides := slices.MaxFunc(needs, func(a, b Need) int { return cmp.Compare(a.Required, b.Required) })
-	return Requirement{Required: decides.Required, DecidedBy: decides.Purpose, Needs: needs}
+	decides := slices.MaxFunc(highest, func(a, b Need) int { return cmp.Compare(a.Required, b.Required) })
+	return Requirement{Required: decides.Required, DecidedBy: decides.Purpose, Needs: highest}
 }
 
-// sizing derives needs from a workload and its thresholds.
+// sizing derives the needs of each real server of a workload from the thresholds, and takes the worst.
 type sizing struct {
+	workload   workload.Workload
+	thresholds []profiles.Threshold
+	servers    []serverSizing // without their thresholds; see each
+	// demand is that of the server whose I/O has the largest fraction of reads, of which some volume types allow fewer.
+	demand workload.Demand
+	// burst replaces the burst of every server, unless it is 0.
+	burst float64
+}
+
+// serverSizing derives the needs of one server.
+type serverSizing struct {
 	workload   workload.Workload
 	thresholds []profiles.Threshold
 	demand     workload.Demand
 	burst      float64 // bytes; see workload.WritebackBurst
+	// quieter is the workload at the highest rates at which its streams read from the volume. A small stream stays in the
+	// page cache only while it is busy, and its volume must also serve the quieter hours.
+	quieter workload.Workload
 }
 
 // newSizing returns the sizing for a device that limits its queue of writeback.
 func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
-	return sizing{workload: w, thresholds: thresholds, demand: peakDemand(w), burst: w.WritebackBurst().Limited}
+	s := sizing{workload: w, thresholds: thresholds}
+	for _, server := range w.EachServer() {
+		if !slices.ContainsFunc(s.servers, func(other serverSizing) bool { return holdTheSame(server, other.workload) }) {
+			s.servers = append(s.servers, newServerSizing(server))
+		}
+	}
+	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
+	return s
 }
 
-// peakDemand returns the demand of w, with the cold reads of a lower rate if those are more. A small stream
-// stays in the page cache only while it is busy, and its volume must also serve the quieter hours.
-func peakDemand(w workload.Workload) workload.Demand {
-	quieter := w.Clone()
-	for i, g := range quieter.Streams {
+// holdTheSame reports whether two servers of one cluster have equally many streams of each group.
+func holdTheSame(a, b workload.Workload) bool {
+	return slices.EqualFunc(a.Streams, b.Streams, func(a, b workload.StreamGroup) bool { return a.Name == b.Name && a.Count == b.Count })
+}
+
+func byReadFraction(a, b serverSizing) int {
+	return cmp.Compare(a.demand.ReadIOPS/a.demand.IOPS(), b.demand.ReadIOPS/b.demand.IOPS()) // NaN is the lowest
+}
+
+// each returns the real servers, each with the thresholds that apply to its streams.
+func (s sizing) each() []serverSizing {
+	servers := slices.Clone(s.servers)
+	for i, server := range servers {
+		servers[i].burst = cmp.Or(s.burst, server.burst)
+		servers[i].thresholds = s.thresholds
+		if server.workload.Member != "" {
+			servers[i].thresholds = applyingTo(server.workload, s.thresholds)
+		}
+	}
+	return servers
+}
+
+// applyingTo returns the thresholds whose conditions hold for w.
+func applyingTo(w workload.Workload, thresholds []profiles.Threshold) []profiles.Threshold {
+	return slices.DeleteFunc(slices.Clone(thresholds), func(t profiles.Threshold) bool { return !t.When.Holds(w) })
+}
+
+// most returns the highest amount that any real server needs.
+func (s sizing) most(amount func(serverSizing) float64) (most float64) {
+	for _, server := range s.each() {
+		most = max(most, amount(server))
+	}
+	return most
+}
+
+// newServerSizing returns the sizing of w without thresholds. It has the cold reads of the quieter hours, if those are more.
+func newServerSizing(w workload.Workload) serverSizing {
+	s := serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, quieter: w}
+	if !slices.ContainsFunc(w.Streams, workload.StreamGroup.StaysInPageCache) {
+		return s
+	}
+	s.quieter = w.Clone()
+	for i, g := range w.Streams {
 		size, _ := g.FullSize() // 0 for streams without limits
 		if g.StaysInPageCache() && size > 0 {
 			// At this rate, a message is written back just before it is deleted.
 			factor := float64(size-1) / g.KeptBytes(workload.WritebackAge)
-			quieter.Streams[i].Rate *= factor
-			quieter.Streams[i].EraseRate *= factor
+			s.quieter.Streams[i].Rate *= factor
+			s.quieter.Streams[i].EraseRate *= factor
 		}
 	}
-	demand := w.Demand()
-	demand.ReadThroughput = demand.RandomReads + workload.Sum(quieter, workload.StreamGroup.ColdReadThroughput)
-	demand.ReadIOPS = demand.ReadThroughput / workload.RequestSize
-	demand.BlockLoad = quieter.LargestBlockLoad()
-	return demand
+	s.demand.ReadThroughput = s.demand.RandomReads + workload.Sum(s.quieter, workload.StreamGroup.ColdReadThroughput)
+	s.demand.ReadIOPS = s.demand.ReadThroughput / workload.RequestSize
+	s.demand.BlockLoad = s.quieter.LargestBlockLoad()
+	s.burst = max(s.burst, s.quieter.WritebackBurst().Limited)
+	return s
 }
 
-// requirements returns the strictest need for each quantity.
+// requirements returns the strictest need of any server for each quantity.
 func (s sizing) requirements() Requirements {
-	startupIOPS, startupThroughput := s.startupNeeds()
-	throughput := strictest(slices.Concat(s.throughputNeeds(), startupThroughput)...)
-	transfers := s.transferNeed(throughput.Required)
+	var iops, throughput, fsyncRates []Need
+	for _, server := range s.each() {
+		startupIOPS, startupThroughput := server.startupNeeds()
+		ownThroughput := slices.Concat(server.throughputNeeds(), startupThroughput)
+		transfers := server.transferNeed(strictest(ownThroughput).Required)
+		ownIOPS := slices.Concat(server.iopsNeeds(), startupIOPS, []Need{transfers})
+		iops = append(iops, server.named(ownIOPS)...)
+		throughput = append(throughput, server.named(ownThroughput)...)
+		fsyncRates = append(fsyncRates, server.named(server.fsyncRateNeeds())...)
+	}
 	r := Requirements{
-		IOPS:         strictest(slices.Concat(s.iopsNeeds(), startupIOPS, []Need{transfers})...),
-		Throughput:   throughput,
-		FsyncLatency: s.fsyncLatency(),
+		IOPS:         strictest(iops),
+		Throughput:   strictest(throughput),
+		FsyncLatency: asLatency(strictest(fsyncRates)),
 		Memory:       s.workload.RequiredMemory(),
 	}
 	if s.workload.HasUnboundedStream() {
@@ -168,10 +244,22 @@ func (s sizing) requirements() Requirements {
 // withMargin adds the margin to x, and rounds up to the digits that reports print.
 func withMargin(x float64) float64 { return units.RoundUp(workload.Margin*x, printedDigits) }
 
+// named returns needs with the name of the server.
+func (s serverSizing) named(needs []Need) []Need {
+	for i := range needs {
+		needs[i].Server = s.workload.Member
+	}
+	return needs
+}
+
 // hasBoundedStream reports whether any stream has a known size.
-func (s sizing) hasBoundedStream() bool {
-	isBounded := func(g workload.StreamGroup) bool { return g.SizeBasis() != workload.Unbounded }
-	return slices.ContainsFunc(s.workload.Streams, isBounded)
+func (s sizing) hasBoundedStream() bool { return slices.ContainsFunc(s.workload.Streams, isBounded) }
+
+func isBounded(g workload.StreamGroup) bool { return g.SizeBasis() != workload.Unbounded }
+
+// fullest returns the server that needs the most space.
+func (s sizing) fullest() serverSizing {
+	return slices.MaxFunc(s.servers, func(a, b serverSizing) int { return cmp.Compare(a.demand.Space, b.demand.Space) })
 }
 
 // size returns the size of the volume in whole GiB, as bytes. It is zero if no stream has a known size.
@@ -179,18 +267,18 @@ func (s sizing) size() Requirement {
 	if !s.hasBoundedStream() {
 		return Requirement{}
 	}
-	allocated := workload.Sum(s.workload, workload.StreamGroup.Allocation)
-	bytes := VolumeSize(s.workload)
-	need := Need{Purpose: ForStore, Demand: float64(allocated), Required: max(1, math.Ceil(bytes/gib)) * gib}
-	if s.workload.ReservesMoreThanStored() {
+	fullest := s.fullest()
+	w := fullest.workload
+	allocated := workload.Sum(w, workload.StreamGroup.Allocation)
+	need := Need{Purpose: ForStore, Demand: float64(allocated), Required: max(1, math.Ceil(VolumeSize(w)/gib)) * gib}
+	if w.ReservesMoreThanStored() {
 		need.Purpose = ForReservation
 	}
-	return strictest(need)
+	return strictest(fullest.named([]Need{need}))
 }
 
-// fsyncLatency returns the highest fsync latency that suffices, in seconds.
-func (s sizing) fsyncLatency() Requirement {
-	r := strictest(s.fsyncRateNeeds()...)
+// asLatency turns a required rate of consecutive fsyncs into the highest latency that suffices, in seconds.
+func asLatency(r Requirement) Requirement {
 	r.Required = inverse(r.Required)
 	for i := range r.Needs {
 		n := &r.Needs[i]

@@ -3,6 +3,7 @@ package capacity
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
@@ -61,20 +62,25 @@ func RestartOn(w workload.Workload, iops, throughput float64) Restart {
 	return newSizing(w, nil).restartOn(iops, throughput)
 }
 
-// restartOn returns the restart on a volume with the given IOPS and bytes per second.
-func (s sizing) restartOn(iops, throughput float64) Restart {
-	seconds := func(metric metrics.Metric) float64 {
-		return s.cpuSeconds(metric) + s.startupWork(metric).Seconds(iops, throughput)
-	}
-	r := Restart{Startup: seconds(metrics.Startup)}
-	if s.hasBoundedStream() {
-		r.CrashRecovery = seconds(metrics.CrashRecovery)
-		r.FailureThreshold = evaluate.FailureThreshold(r.CrashRecovery)
-	}
-	if s.workload.HasRandomReads() {
-		// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
-		spare := max(1, throughput-s.sequentialLoad())
-		r.Warmup = s.workload.Warmup(workload.ReadCapacity{Volume: spare})
+// restartOn returns the slowest restart of any server on a volume with the given IOPS and bytes per second.
+func (s sizing) restartOn(iops, throughput float64) (r Restart) {
+	for _, server := range s.servers {
+		seconds := func(metric metrics.Metric) float64 {
+			return server.cpuSeconds(metric) + server.startupWork(metric).Seconds(iops, throughput)
+		}
+		r.Startup = max(r.Startup, seconds(metrics.Startup))
+		if slices.ContainsFunc(server.workload.Streams, isBounded) {
+			r.CrashRecovery = max(r.CrashRecovery, seconds(metrics.CrashRecovery))
+			r.FailureThreshold = evaluate.FailureThreshold(r.CrashRecovery)
+		}
+		if server.workload.HasRandomReads() {
+			// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
+			spare := max(1, throughput-server.sequentialLoad())
+			warmup := server.workload.Warmup(workload.ReadCapacity{Volume: spare})
+			r.Warmup.Bytes = max(r.Warmup.Bytes, warmup.Bytes)
+			r.Warmup.Seconds = max(r.Warmup.Seconds, warmup.Seconds)
+			r.Warmup.MaxWait = max(r.Warmup.MaxWait, warmup.MaxWait)
+		}
 	}
 	times := map[metrics.Metric]float64{
 		metrics.Startup:       r.Startup,
@@ -91,7 +97,7 @@ func (s sizing) restartOn(iops, throughput float64) Restart {
 }
 
 // startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.
-func (s sizing) startupWork(metric metrics.Metric) volumetype.Work {
+func (s serverSizing) startupWork(metric metrics.Metric) volumetype.Work {
 	work := volumetype.Work{Operations: s.demand.StartupOperations, Bytes: s.demand.StartupReads}
 	if metric == metrics.CrashRecovery {
 		work.Bytes = max(work.Bytes, s.demand.RecoveryReads)
@@ -101,7 +107,7 @@ func (s sizing) startupWork(metric metrics.Metric) volumetype.Work {
 
 // cpuSeconds returns the part of metrics.Startup or metrics.CrashRecovery that a faster volume does not
 // shorten.
-func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
+func (s serverSizing) cpuSeconds(metric metrics.Metric) float64 {
 	var total, slowestStream float64
 	for _, g := range s.workload.Streams {
 		seconds := startCPUTime(s.workload.Server, g, metric)
@@ -109,6 +115,11 @@ func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
 		slowestStream = max(slowestStream, seconds/float64(g.Count))
 	}
 	return max(total/restartCPUs, slowestStream)
+}
+
+// cpuSeconds returns the most CPU time that any server needs.
+func (s sizing) cpuSeconds(metric metrics.Metric) float64 {
+	return s.most(func(server serverSizing) float64 { return server.cpuSeconds(metric) })
 }
 
 // startCPUTime returns the seconds of CPU time that all streams of g need for metrics.Startup or metrics.CrashRecovery.
@@ -136,7 +147,7 @@ type startupGoal struct {
 func (g startupGoal) reachable() bool { return g.job.MaxSeconds > 0 }
 
 // startupGoals returns the user's thresholds on metrics.Startup and metrics.CrashRecovery.
-func (s sizing) startupGoals() (goals []startupGoal) {
+func (s serverSizing) startupGoals() (goals []startupGoal) {
 	for _, t := range s.thresholds {
 		purpose, aboutStartup := startupPurposes[t.Metric]
 		if aboutStartup && purpose.mustMeet(t) {
@@ -148,8 +159,16 @@ func (s sizing) startupGoals() (goals []startupGoal) {
 	return goals
 }
 
+// startupGoals returns the goals of all servers.
+func (s sizing) startupGoals() (goals []startupGoal) {
+	for _, server := range s.each() {
+		goals = append(goals, server.startupGoals()...)
+	}
+	return goals
+}
+
 // startupNeeds returns the IOPS and the throughput for the start-up goals that a volume can meet.
-func (s sizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
+func (s serverSizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
 	for _, goal := range s.startupGoals() {
 		if !goal.reachable() {
 			continue
@@ -167,11 +186,11 @@ func (s sizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
 // WarmupThroughput returns the bytes per second, including workload.Margin, with which no get or KV put of w waits for
 // more than maxWait seconds after a reboot.
 func WarmupThroughput(w workload.Workload, maxWait float64) float64 {
-	return withMargin(newSizing(w, nil).warmupThroughput(maxWait))
+	return withMargin(newSizing(w, nil).most(func(server serverSizing) float64 { return server.warmupThroughput(maxWait) }))
 }
 
 // warmupThroughput is WarmupThroughput without the margin.
-func (s sizing) warmupThroughput(maxWait float64) float64 {
+func (s serverSizing) warmupThroughput(maxWait float64) float64 {
 	const slowest, fastest = 1, 1e15 // bytes per second
 	forWarmup := workload.Bisect(slowest, fastest, func(throughput float64) bool {
 		return s.workload.Warmup(workload.ReadCapacity{Volume: throughput}).MaxWait < maxWait

@@ -48,7 +48,7 @@ func TestRefillCountsTheFsyncsOfOlderServers(t *testing.T) {
 		{workload.Server{FsyncPerMessage: true}, 2},
 	} {
 		w := workload.Workload{Server: tt.server, Streams: []workload.StreamGroup{g}}
-		if got := capacity.RefillSeconds(w, 1e9); math.Abs(got/tt.want-1) > 0.02 {
+		if _, got := capacity.Refill(w, 1e9); math.Abs(got/tt.want-1) > 0.02 {
 			t.Errorf("%+v: %.1f s, want %.1f s", tt.server, got, tt.want)
 		}
 	}

@@ -2,15 +2,17 @@ package capacity
 
 import (
 	"math"
+	"slices"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/text/units"
 )
 
-// ServerLoss is what the loss of a server does to the busiest of the others.
+// ServerLoss is what the loss of a server does to the others.
 type ServerLoss struct {
 	Servers int            `json:"servers"`
 	Basis   workload.Basis `json:"basis"`
@@ -40,7 +42,7 @@ type ServerLoss struct {
 	RefillSeconds float64 `json:"refill_seconds,omitempty"`
 }
 
-// ServerState is the busiest server of a cluster, and what it requires of its volume.
+// ServerState has the most streams that a server of a cluster holds, and the most that one requires of its volume.
 type ServerState struct {
 	Streams int `json:"streams"`
 	// Leaders equals Streams, because a server can lead all that it holds.
@@ -55,39 +57,56 @@ func NewServerLoss(w workload.Workload, factor float64, thresholds []profiles.Th
 		return nil
 	}
 	grown := workload.Growth(factor)
-	state := func(in workload.ClusterState) ServerState {
-		server := w.At(grown.In(in))
-		return ServerState{server.StreamCount(), server.StreamCount(), Require(server, thresholds).Amounts()}
+	state := func(load workload.Workload) ServerState {
+		s := newSizing(load, thresholds)
+		streams := int(s.most(func(server serverSizing) float64 { return float64(server.workload.StreamCount()) }))
+		return ServerState{streams, streams, s.requirements().Amounts()}
 	}
-	replacement := w.At(grown.In(workload.AllUp))
+	allUp := w.At(grown.In(workload.AllUp))
+	oneDown := w.At(grown.In(workload.OneDown))
+	oneRemoved := w.At(grown.In(workload.OneRemoved))
 	c := &ServerLoss{
-		Servers:       w.ClusterSize(),
-		Basis:         w.Basis(),
-		Partial:       w.Whole().Partial,
-		AllUp:         state(workload.AllUp),
-		OneDown:       state(workload.OneDown),
-		OneRemoved:    state(workload.OneRemoved),
-		Unavailable:   replacement.MostWithoutQuorum(),
-		RefillBytes:   refillBytes(replacement),
-		RefillSeconds: RefillSeconds(replacement, throughput),
+		Servers:     w.ClusterSize(),
+		Basis:       w.Basis(),
+		Partial:     w.Whole().Partial,
+		AllUp:       state(allUp),
+		OneDown:     state(oneDown),
+		OneRemoved:  state(oneRemoved),
+		Unavailable: workload.Most(allUp, workload.Workload.StreamsWithoutQuorum),
 	}
-	c.addPlacement(replacement.Whole())
-	if short := Assess(w.At(grown.In(workload.OneRemoved)), thresholds, Supply{}).Short; len(short) > 0 {
-		c.RemovalExceeds = short[0].Setting
+	c.RefillBytes, c.RefillSeconds = Refill(allUp, throughput)
+	c.addPlacement(allUp.Whole())
+	var limits Assessment
+	limits.compareLimits(oneRemoved)
+	if len(limits.Short) > 0 {
+		c.RemovalExceeds = limits.Short[0].Setting
 	}
 	if c.Partial {
 		return c
 	}
-	c.Rebalanced = new(state(workload.Rebalanced))
-	// All replicas on one device need too little by themselves: every server has its own queue of writeback, and the
-	// replicas of a stream have their bursts at the same time.
-	asOne := state(workload.AllServers)
-	total := backendTotal(w.At(grown), c.OneDown.Amounts, Amounts{IOPS: asOne.IOPS, Throughput: asOne.Throughput})
-	if c.Basis != workload.ByLayout { // streams that are spread evenly fill more queues
-		total = backendTotal(w.At(grown.In(workload.Rebalanced)), c.Rebalanced.Amounts, total)
+	even := w.At(grown.In(workload.Rebalanced))
+	c.Rebalanced = new(state(even))
+	spread := even // streams that are spread evenly fill the most queues of writeback
+	if c.Basis == workload.ByLayout {
+		spread = oneDown
 	}
-	c.Total = &total
+	c.addTotal(spread, thresholds)
 	return c
+}
+
+// addTotal sets Total to the sum of what the real servers of a load require. All of them get a volume of the same size.
+func (c *ServerLoss) addTotal(load workload.Workload, thresholds []profiles.Threshold) {
+	volumes := float64(c.Servers)
+	var iops, throughput float64
+	for _, server := range load.EachServer() {
+		required := Require(server, thresholds)
+		iops += required.IOPS.Required
+		throughput += required.Throughput.Required
+	}
+	c.Total = &Amounts{
+		IOPS: units.RoundUp(iops, printedDigits), Throughput: units.RoundUp(throughput, printedDigits),
+		Size: volumes * c.OneDown.Size, MinSize: volumes * c.OneDown.MinSize,
+	}
 }
 
 // addPlacement sets the fields that say where the streams of the whole cluster w are.
@@ -114,20 +133,7 @@ func (c *ServerLoss) GainsFromMoving() bool {
 	return after != nil && (after.IOPS < c.OneDown.IOPS || after.Throughput < c.OneDown.Throughput || after.Size < c.OneDown.Size)
 }
 
-// backendTotal returns what a backend must deliver to all servers of a cluster. each is the requirement of the busiest
-// server. The total is no less than least.
-func backendTotal(busiest workload.Workload, each, least Amounts) Amounts {
-	factors := busiest.ClusterFactors()
-	volumes := float64(busiest.ClusterSize())
-	return Amounts{
-		IOPS:       max(least.IOPS, math.Round(factors.IOPS*each.IOPS)),
-		Throughput: max(least.Throughput, math.Round(factors.Throughput*each.Throughput)),
-		Size:       max(least.Size, volumes*each.Size),
-		MinSize:    max(least.MinSize, volumes*each.MinSize),
-	}
-}
-
-// ClusterOf returns the states of the cluster whose busiest server a run has tested, or nil if there is none.
+// ClusterOf returns the states of the cluster whose load a run has tested, or nil if there is none.
 func ClusterOf(run *results.Run) *ServerLoss {
 	cluster := run.Workload.Cluster
 	if cluster == nil || cluster.Validate() != nil { // a result file may contain anything
@@ -136,32 +142,49 @@ func ClusterOf(run *results.Run) *ServerLoss {
 	return NewServerLoss(run.Workload, 1, run.Thresholds, evaluate.SustainedCapacityOf(run, metrics.WriteThroughput).Value)
 }
 
-// refillBytes returns the size of the messages of a server that other servers have too, or 0 if that is unknown.
-func refillBytes(server workload.Workload) (bytes float64) {
-	for _, g := range server.Streams {
-		size, known := g.FullSize()
-		switch {
-		case !g.Replicated():
-		case !known:
-			return 0
-		default:
-			bytes += float64(size)
-		}
+// Refill returns the most bytes that an empty server of w copies from the others, and the longest time for that on a volume
+// with a throughput in bytes per second. Both are 0 if the size of a stream is unknown. The time is also 0 if the steady
+// load of a server takes all of that throughput, or all of a stream's fsyncs.
+func Refill(w workload.Workload, throughput float64) (bytes, seconds float64) {
+	isUnknown := func(g workload.StreamGroup) bool {
+		_, known := g.FullSize()
+		return g.Replicated() && !known
 	}
-	return bytes
+	if slices.ContainsFunc(w.Streams, isUnknown) {
+		return 0, 0
+	}
+	bytes = workload.Most(w, replicatedBytes)
+	seconds = workload.Most(w, func(server workload.Workload) float64 { return refillSeconds(server, throughput) })
+	if math.IsInf(seconds, 1) {
+		return bytes, 0
+	}
+	return bytes, seconds
 }
 
-// RefillSeconds returns the time in which an empty server copies its replicas from the others, on a volume with a
-// throughput in bytes per second. It returns 0 if the steady load takes all of that, or all of a stream's fsyncs.
-func RefillSeconds(server workload.Workload, throughput float64) float64 {
-	demand := server.Demand()
-	spare := throughput - demand.WriteThroughput - demand.ReadThroughput
-	if spare <= 0 {
+// replicatedBytes returns the size of the messages of a server that other servers have too.
+func replicatedBytes(server workload.Workload) float64 {
+	return workload.Sum(server, func(g workload.StreamGroup) float64 {
+		if !g.Replicated() {
+			return 0
+		}
+		size, _ := g.FullSize()
+		return float64(size)
+	})
+}
+
+// refillSeconds returns the time of Refill for one server. It is infinite if that never ends.
+func refillSeconds(server workload.Workload, throughput float64) float64 {
+	bytes := replicatedBytes(server)
+	if bytes == 0 {
 		return 0
 	}
-	seconds := refillBytes(server) / spare
+	spare := throughput - server.Demand().Throughput()
+	if spare <= 0 {
+		return math.Inf(1)
+	}
+	seconds := bytes / spare
 	for _, g := range server.Streams {
-		if seconds == 0 || !g.Replicated() || !server.Server.SyncsEachMessage(g) {
+		if !g.Replicated() || !server.Server.SyncsEachMessage(g) {
 			continue
 		}
 		// Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
@@ -169,7 +192,7 @@ func RefillSeconds(server workload.Workload, throughput float64) float64 {
 		streams := float64(g.Count)
 		spareFsyncs := 1/workload.TypicalFsyncSeconds - g.Rate/streams
 		if spareFsyncs <= 0 {
-			return 0
+			return math.Inf(1)
 		}
 		messages := float64(size) / float64(g.RecordSize()) / streams
 		seconds = max(seconds, messages/spareFsyncs)
