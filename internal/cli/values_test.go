@@ -117,16 +117,15 @@ func TestSummaryHasEveryMetric(t *testing.T) {
 	}
 }
 
-// When a burst credit runs out, the last rounds have the rate that lasts.
+// When a burst credit runs out, the later windows have the rate that lasts.
 func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	t.Parallel()
-	path := inRepository("internal/results/testdata/corpus/healthy.json.zst")
+	path := inRepository("docs/samples/check.json.zst")
 	collapsed := runtest.Read(t, path)
 	collapsed.ID = "collapsed"
-	readings := collapsed.Rounds.Readings(metrics.WriteIOPS)
-	for _, r := range readings[len(readings)-2:] {
-		*r.Value = 3000
-	}
+	longer := runtest.Saturated(metrics.WriteIOPS, 30_000, 30_000, 3000, 3000)
+	longer.Step = collapsed.StepOf(metrics.WriteIOPS).Name
+	collapsed.Rounds = append(collapsed.Rounds, longer)
 
 	if got := summaryOf(t, collapsed).Metrics["write_iops"]; got != 3000.0 {
 		t.Errorf("the summary has %v IOPS, want 3000", got)

@@ -93,7 +93,9 @@ type Prepared struct {
 
 // Prepare builds the steps and the thresholds of a check, and touches no volume. Its errors are usage errors.
 func Prepare(req Request) (*Prepared, error) {
-	p := req.Profile
+	p := new(*req.Profile)
+	p.Workload = capacity.LoadToCheck(p.Workload, slices.Concat(p.Thresholds, req.Thresholds))
+	req.Profile = p
 	c := &Prepared{Runner: req.Runner, Run: results.Run{
 		Profile:  results.Profile{Name: p.Name, Version: p.Version, Soak: p.Soak},
 		Workload: p.Workload, Concurrency: req.concurrency(), GivenVolumeSize: req.VolumeSize, GivenInstanceType: req.InstanceType,

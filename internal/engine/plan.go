@@ -200,7 +200,7 @@ func (p *planner) prepareTrial(w workload.Workload) (*Prepared, error) {
 	}
 	// Three servers on one machine can run only a small load, so a trial has them only where they decide.
 	needsCluster := w.WaitsForFsync() || p.withCluster
-	showsSpareCPUs := func(t capacity.Trial) bool { return cpusSuffice(t.Run, w) }
+	showsSpareCPUs := func(t capacity.Trial) bool { return cpusSuffice(t.Run, c.Run.Workload) }
 	if slices.ContainsFunc(p.trials, showsSpareCPUs) {
 		c.ignoreCPUEstimate()
 	}

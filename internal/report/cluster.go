@@ -94,7 +94,7 @@ func describeClusterCause(f evaluate.Finding, evidence []string) explanation {
 	}
 	checkStorage := "`storebench check DIR` on an empty volume of the same kind"
 	if len(f.Cause.Servers) != 1 { // their volumes may share a limit
-		checkStorage = "`storebench check ssh://HOST1/DIR ssh://HOST2/DIR ...` on empty volumes of all servers together"
+		checkStorage = "`storebench check HOST1:/DIR HOST2:/DIR ...` on empty volumes of all servers together"
 	}
 	servers := cmp.Or(strings.Join(f.Cause.Servers, ", "), "the servers")
 	e := explanation{

@@ -78,7 +78,7 @@ func baseRun(t testing.TB) *results.Run {
 			Path: "/data/jetstream", MountPoint: "/data", FileSystem: "ext4", MountOptions: []string{"rw", "relatime"},
 			SizeBytes: 500 << 30, FreeBytes: 480 << 30, AvailableBytes: 460 << 30, BlockSizeBytes: 4096,
 			Device: system.Device{
-				Name: "nvme1n1", Disk: "nvme1n1", Source: "/dev/nvme1n1", WriteCache: "write back",
+				Name: "nvme1n1", Disk: "nvme1n1", Kind: "NVMe", Source: "/dev/nvme1n1", WriteCache: "write back",
 			},
 			Durability: system.Durability{State: system.DurabilityAssumed, Reason: "no known risk"},
 		},

@@ -71,9 +71,11 @@ func TestGateInReports(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			history := historyOf(tt.history...)
 			var run *results.Run
+			var first *results.Check
 			for _, next := range tt.measured {
-				history.Apply(next.Whole(), run.Whole())
+				history.Apply(next.Whole(), first)
 				run = next
+				first = next.Whole()
 			}
 			check := OfCheck(run.Whole())
 			checkMarks(t, check)

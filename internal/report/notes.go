@@ -32,6 +32,9 @@ func (r checkBuilder) mainNotes() (notes []string) {
 	} else {
 		notes = append(notes, assumptions(run.Workload)...)
 	}
+	if status := r.Verdict.Status; r.Verdict.AssumesSeparateBackends() && status != results.Pass && status != results.Fail {
+		notes = append(notes, describeClusterNeed(run))
+	}
 	notes = append(notes, unlimitedGrowthNote(run.Workload))
 	return unique(append(notes, run.Notes...))
 }
@@ -70,8 +73,12 @@ func (r checkBuilder) assumed() []string {
 		assumptions = append(assumptions, fmt.Sprintf("the real volume (%s) is empty, and as fast as this one (%s)",
 			page.Size(r.Run.GivenVolumeSize), page.Size(r.Run.Volume.SizeBytes)))
 	}
-	if r.Verdict.AssumesSeparateBackends() && r.Verdict.Status != results.Fail {
+	switch {
+	case !r.Verdict.AssumesSeparateBackends():
+	case r.Verdict.Status == results.Pass:
 		assumptions = append(assumptions, separateBackendsAssumption(r.Run))
+	case r.Verdict.Status != results.Fail: // the problems take the room, so a note has the rest
+		assumptions = append(assumptions, separateBackends)
 	}
 	memory := capacity.MemoryReliedOn(r.Run)
 	if memory == 0 || r.Verdict.Status == results.Fail {
@@ -82,10 +89,16 @@ func (r checkBuilder) assumed() []string {
 	return append(assumptions, text)
 }
 
+const separateBackends = "the servers' volumes do not share a backend"
+
 // separateBackendsAssumption gives the need of all servers, for a run that holds only if each has its own backend.
 func separateBackendsAssumption(run *results.Run) string {
-	return fmt.Sprintf("the servers' volumes do not share a backend: at %s, %s, which could fail on what was measured. "+
-		"To find out, test them together: %s",
+	return separateBackends + ": " + describeClusterNeed(run)
+}
+
+// describeClusterNeed says why one backend may not suffice for all servers, and how to test that.
+func describeClusterNeed(run *results.Run) string {
+	return fmt.Sprintf("at %s, %s, which could fail on what was measured. To find out, test their volumes together: %s",
 		formatRate(run.Workload.Whole().Rate()), evaluate.ClusterNeedOf(run), evaluate.TogetherCommand(run))
 }
 

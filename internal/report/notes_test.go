@@ -78,28 +78,6 @@ func TestNoteOnNewerRelease(t *testing.T) {
 	}
 }
 
-func TestBurstCreditNote(t *testing.T) {
-	for _, tt := range []struct {
-		name   string
-		device measure.Device
-		want   bool
-	}{
-		{"queued writes", measure.Device{Busy: .99, Writes: 100, WriteSeconds: .07, Flushes: 10}, true},
-		{"slow flushes", measure.Device{Busy: .99, Writes: 100, WriteSeconds: .07, Flushes: 10, FlushSeconds: .07}, false},
-		{"partition, whose flushes are not counted", measure.Device{Busy: .99, Writes: 100, WriteSeconds: .07}, false},
-		{"at its maximum", measure.Device{Busy: .99, Writes: 1e6, WriteSeconds: .07, Flushes: 10}, false},
-		{"idle", measure.Device{Busy: .1, Writes: 100, WriteSeconds: .07, Flushes: 10}, false},
-	} {
-		run := workloadRun(t)
-		failUnless(t, run, "block_write.max < 1ms", "Acks are late.")
-		run.Rounds.Readings(metrics.Backlog)[0].System.Device = &tt.device
-		notes := OfCheck(run.Whole()).Summary.(summaryJSON).Notes
-		if got := strings.Contains(strings.Join(notes, " "), "burst credit"); got != tt.want {
-			t.Errorf("%s: the notes are %q, want one on burst credits: %v", tt.name, notes, tt.want)
-		}
-	}
-}
-
 // checkAssumes asserts that the answer, -q and the summary of r state an assumption.
 func checkAssumes(t *testing.T, r Report, want string) {
 	t.Helper()

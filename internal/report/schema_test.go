@@ -150,7 +150,7 @@ func TestSchemaIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	walker := schemaWalker{defs: root.Defs}
-	walker.compare("file", reflect.TypeFor[results.File](), root)
+	walker.compare("file", reflect.TypeFor[results.StoredFile](), root)
 	for _, difference := range walker.differences {
 		t.Error(difference)
 	}

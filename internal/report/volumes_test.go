@@ -99,7 +99,7 @@ func TestExportsHaveEveryVolume(t *testing.T) {
 }
 
 func TestAnswerOnOneOfSeveralServers(t *testing.T) {
-	const command = "storebench check ssh://HOST1/data ssh://HOST2/data ssh://HOST3/data"
+	const command = "storebench check HOST{1,2,3}:/data"
 	const total = "3 servers need 1,200 IOPS and 60 MB/s in all"
 	for kind, want := range map[string][]string{
 		"iSCSI disk":  {"INCONCLUSIVE This volume may share a backend", "iSCSI disk", total, command},
@@ -117,14 +117,14 @@ func TestAnswerOnOneOfSeveralServers(t *testing.T) {
 	}
 }
 
-// Three servers would fail on 1,500 IOPS from twice the load, which one server sustains.
+// Three servers would get a warning on 1,500 IOPS at 1.6 times the load, and one server only at 4 times.
 func TestPlanOfOneOfSeveralServers(t *testing.T) {
 	for kind, tt := range map[string]struct {
 		recommended float64
 		want        string
 	}{
-		"Ceph RBD":    {1.6, "Limited by 3 servers need 2,400 IOPS"},
-		"virtio disk": {3.2, "Assumes The servers' volumes do not share a backend: at 3,200 msg/s, 3 servers need 3,840 IOPS"},
+		"Ceph RBD":    {1, "3 servers need 1,920 IOPS and 60 MB/s in all. That was at 1,600 msg/s"},
+		"virtio disk": {2, "Assumes The servers' volumes do not share a backend: at 2,000 msg/s, 3 servers need 2,400 IOPS"},
 	} {
 		plan := &results.Plan{Ended: started}
 		for _, factor := range []float64{1, 1.6, 2, 3.2, 4} {

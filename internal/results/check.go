@@ -125,17 +125,17 @@ func without[T comparable](values, removed []T) []T {
 	return slices.DeleteFunc(slices.Clone(values), func(v T) bool { return slices.Contains(removed, v) })
 }
 
-// storedFile is a File as it is encoded.
-type storedFile struct {
+// StoredFile is a File as it is encoded, and as docs/run.schema.json describes it.
+type StoredFile struct {
 	File
 	Check *storedCheck `json:"check,omitempty"`
 }
 
-func (f File) stored() storedFile { return storedFile{f, f.Check.stored()} }
+func (f File) stored() StoredFile { return StoredFile{f, f.Check.stored()} }
 
 // decode returns the file that data holds.
 func decode(data []byte) (File, error) {
-	var stored storedFile
+	var stored StoredFile
 	err := json.Unmarshal(data, &stored)
 	stored.File.Check = stored.Check.check()
 	return stored.File, err

@@ -33,7 +33,7 @@ type File struct {
 	// Rules is the version of the evaluation rules with which the run was first saved.
 	Rules int `json:"rules_version,omitempty"`
 
-	Check *Check `json:"-"` // see storedFile
+	Check *Check `json:"-"` // see StoredFile
 	Plan  *Plan  `json:"plan,omitempty"`
 	Bench *Bench `json:"bench,omitempty"`
 }

@@ -55,7 +55,7 @@ func alternativesOf(w workload.Workload, thresholds []profiles.Threshold, asGive
 	const anyServersMemory = gib
 	switch {
 	case asGiven.Memory == 0: // there are no random reads, or their working set is unknown
-	case w.RandomReadThroughput() > 0:
+	case w.HighestDemand().RandomReads > 0:
 		a.Cached = withMemory(asGiven.Memory)
 	case asGiven.Memory > anyServersMemory:
 		a.Uncached = beyondMargin(withMemory(noCache))

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"storebench/internal/profiles"
@@ -122,7 +123,7 @@ func onPooledBackend(run *results.Run) []*results.Run {
 // hiddenBackendCondition returns a finding if the verdict on a virtual disk holds only as long as the other servers do
 // not share its backend. Nearly every virtual machine has such a disk, so that does not change the verdict.
 func hiddenBackendCondition(run *results.Run, findings []Finding, others []unknown) []Finding {
-	if !isAloneOn(run, system.HiddenBackend) {
+	if !isAloneOn(run, system.HiddenBackend) || DemandOf(run) == nil {
 		return nil
 	}
 	hidden := unknown{RuleBackend, func(run *results.Run) []*results.Run { return []*results.Run{sharingBackend(run)} }}
@@ -159,12 +160,12 @@ func TogetherCommand(run *results.Run) string {
 	if class := run.Labels["storage-class"]; class != "" {
 		return fmt.Sprintf("`%s --servers %d`", escape.ShellJoin("storebench", "k8s", "check", "--storage-class", class), servers)
 	}
-	words := []string{"storebench", "check"}
+	var numbers []string
 	for server := range servers {
-		dir := strings.TrimPrefix(cmp.Or(run.Volume.Path, "DIR"), "/")
-		words = append(words, fmt.Sprintf("ssh://HOST%d/%s", server+1, dir))
+		numbers = append(numbers, strconv.Itoa(server+1))
 	}
-	return "`" + escape.ShellJoin(words...) + "`"
+	dir := escape.ShellJoin(cmp.Or(run.Volume.Path, "/DIR"))
+	return fmt.Sprintf("`storebench check HOST{%s}:%s`", strings.Join(numbers, ","), dir)
 }
 
 func testTogether(run *results.Run, _ Finding) string {

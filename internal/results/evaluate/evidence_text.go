@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
@@ -185,7 +186,11 @@ func storageLimitEvidence(run *results.Run, f Finding) string {
 	if use.Account != nil && run.Workload.Replicated() {
 		text += ", counting every replica"
 	}
-	return fmt.Sprintf("%s, and %s is %s", text, use.Setting(), use.Limit.Human())
+	limit := use.Limit.Human()
+	if use.Limit == workload.NoStorage {
+		limit = "0"
+	}
+	return fmt.Sprintf("%s, and %s is %s", text, use.Setting(), limit)
 }
 
 func storageLimitImpact(run *results.Run, f Finding) string {
@@ -242,6 +247,10 @@ var reducedLoadReasons = map[Reason]string{
 func reducedLoadEvidence(run *results.Run, f Finding) string {
 	limit := MostReducedStep(run).LimitedBy.Title()
 	return fmt.Sprintf("Only %.2g%% of it ran, limited by %s. %s", 100*(*f.Value), limit, reducedLoadReasons[f.Reason])
+}
+
+func untestedServersEvidence(run *results.Run, _ Finding) string {
+	return "These servers need more of the volume than the load that ran: " + strings.Join(run.Workload.UntestedServers(), ", ")
 }
 
 func instanceEvidence(run *results.Run, _ Finding) string {

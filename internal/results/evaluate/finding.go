@@ -104,6 +104,7 @@ const (
 	RuleSpace        Rule = "free-space"
 	RuleStorageLimit Rule = "storage-limit"
 	RuleFullLoad     Rule = "full-load"
+	RuleEveryServer  Rule = "every-server"
 	RuleRegression   Rule = "regression"
 	RulePlatform     Rule = "platform"
 	// RuleRecommended requires a plan to find a load that the volume sustains.

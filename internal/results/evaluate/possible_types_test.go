@@ -104,7 +104,7 @@ func TestCloudVolumes(t *testing.T) {
 		"RAID 0 of gp2":                 {"gp2", striped, fail},
 		"ZFS on EC2":                    {"", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, inconclusive},
 		"ZFS on gp3":                    {"gp3", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, pass},
-		"ZFS elsewhere":                 {"", edits{onZFS}, pass},
+		"ZFS elsewhere":                 {"", edits{onZFS, reaching(metrics.WriteThroughput, 1e9)}, pass},
 		"Xen on EC2":                    {"", edits{xenDisk, onHost(system.EC2, "")}, inconclusive},
 		"Xen elsewhere":                 {"", edits{xenDisk}, pass},
 		"a slow disk rules out no type": {"", edits{onDisk(azureModel, 32), withIOPS(600)}, inconclusive},
@@ -183,7 +183,7 @@ func TestEvidenceNamesInstance(t *testing.T) {
 }
 
 func TestPodsOnOneNodeShareItsBaseline(t *testing.T) {
-	for sameKernel, want := range map[int]results.Status{0: results.Pass, 2: results.Warn} {
+	for sameKernel, want := range map[int]results.Status{0: results.Pass, 2: results.Fail} {
 		var pods []*results.Run
 		for range 3 {
 			onNode := func(run *results.Run) { run.Colocation.SameKernel = sameKernel }

@@ -33,6 +33,14 @@ func reducedLoad(run *results.Run, findings []Finding) []Finding {
 	return []Finding{f}
 }
 
+// untestedServers makes a run inconclusive if a server of its layout needs more than the load that it ran.
+func untestedServers(run *results.Run) []Finding {
+	if run.Workload.UntestedServers() == nil {
+		return nil
+	}
+	return []Finding{{Rule: RuleEveryServer, Outcome: Inconclusive}}
+}
+
 // MostReducedStep returns the step of the steady load or the step of the failover, whichever ran the smaller
 // fraction of the workload.
 func MostReducedStep(run *results.Run) results.Step {

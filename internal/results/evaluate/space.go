@@ -29,7 +29,7 @@ func StandsIn(run *results.Run) bool {
 // Space returns the bytes that the workload's store requires, and the bytes that the volume has available for
 // the store. required is 0 if the size of the store is unknown.
 func Space(run *results.Run) (required, available float64) {
-	required = run.Workload.Demand().Space
+	required = run.Workload.RequiredSpace()
 	if StandsIn(run) {
 		return required, availableWhenNew(run.GivenVolumeSize)
 	}

@@ -275,6 +275,13 @@ func ruleChecks() []Check {
 			Fix:      runWholeLoad,
 		},
 		{
+			Name: string(RuleEveryServer), Title: "load of every server", rule: ofRun(untestedServers),
+			Problem:  say("This run did not test the load of every server"),
+			Evidence: untestedServersEvidence,
+			Impact:   say("The volume may be too slow for those servers"),
+			Fix:      say("run the check again"),
+		},
+		{
 			Name: string(RulePlatform), Title: "operating system",
 			Problem:  say("There is no verdict, because that needs Linux"),
 			Evidence: say("On other systems, storebench measures neither cold reads nor IOPS"),

@@ -17,9 +17,9 @@ import (
 
 // Most setups are those of internal/lab/results/calibration-*.csv, and their names have what real servers did.
 func TestThroughputVerdicts(t *testing.T) {
-	throttled := system.Device{ThrottlesWriteback: true, QueueDepth: 128, MaxRequest: 1280 << 10}
-	longQueue := system.Device{QueueDepth: 128, MaxRequest: 1280 << 10}
-	shortQueue := system.Device{Kind: "loop device", QueueDepth: 32, MaxRequest: 256 << 10}
+	throttled := system.Device{Name: "loop0", Kind: "loop device", ThrottlesWriteback: true, QueueDepth: 128, MaxRequest: 1280 << 10}
+	longQueue := system.Device{Name: "loop0", Kind: "loop device", QueueDepth: 128, MaxRequest: 1280 << 10}
+	shortQueue := system.Device{Name: "loop0", Kind: "loop device", QueueDepth: 32, MaxRequest: 256 << 10}
 	streams := func(count, replicas int, rate float64, size units.Size) workload.StreamGroup {
 		return workload.StreamGroup{Count: count, Replicas: replicas, Rate: rate, Size: size}
 	}

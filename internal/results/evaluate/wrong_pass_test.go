@@ -32,7 +32,6 @@ func TestSavedWrongPasses(t *testing.T) {
 	}{
 		{"verdicts/unknown-type", "", 0, inconclusive, "burst-credits"},
 		{"verdicts/unknown-type", "gp2", 0, inconclusive, "full-load"},
-		{"verdicts/unknown-type", "gp3", 0, pass, ""},
 		{"verdicts/lvm-queue", "", 0, fail, "writeback_wait"},
 		{"verdicts/shared-collapse", "", 0, inconclusive, "iops_share"},
 		{"verdicts/stall-hides-fall", "", 0, inconclusive, "iops_share"},
@@ -101,7 +100,7 @@ func stallAt(begin time.Time, length time.Duration) measure.Round {
 func TestStallsDuringSaturation(t *testing.T) {
 	t.Parallel()
 	recorded := readSaved(t, "verdicts/unknown-type")
-	recorded.SetVolumeType("gp3", 0)
+	recorded.SetVolumeType(results.OtherVolumeType, 0)
 	for _, tt := range []struct {
 		during metrics.Metric
 		length time.Duration

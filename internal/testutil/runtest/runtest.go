@@ -51,7 +51,7 @@ func recording() results.Recording {
 		Tool: results.Tool{Name: results.ToolName, Version: "test"},
 		Volume: system.Volume{
 			Path: "/data", FileSystem: "ext4", Durability: system.Durability{State: system.DurabilityAssumed},
-			Device: system.Device{ThrottlesWriteback: true},
+			Device: system.Device{Name: "nvme0n1", Kind: "NVMe", ThrottlesWriteback: true},
 		},
 	}
 }
