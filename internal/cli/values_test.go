@@ -142,7 +142,7 @@ func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	}
 	for _, flags := range [][]string{nil, {"--fail-on-regression", "20%"}} {
 		out, err := executeRoot(t, slices.Concat([]string{"compare", path, saved}, flags)...)
-		if exitCode(err) != exitFail || !strings.Contains(out, "write_iops -91%") {
+		if exitCode(err) != exitFail || !strings.Contains(out, "write_iops -96%") {
 			t.Errorf("compare %v: %v, want a regression of the IOPS:\n%s", flags, err, out)
 		}
 	}

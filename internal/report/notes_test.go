@@ -9,7 +9,6 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
-	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )

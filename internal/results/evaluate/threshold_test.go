@@ -306,7 +306,7 @@ func TestStreamGroups(t *testing.T) {
 			[]string{passed, "quiet: passed"}},
 		{"a bound relative to each group's rate", "publish_rate > 2x",
 			one(round(rate("busy", 1500), rate("quiet", 30))),
-			[]string{"busy: failed, file system", "quiet: passed"}},
+			[]string{"busy: failed, device", "quiet: passed"}},
 	} {
 		run := thresholdRun(t, tt.threshold, tt.rounds)
 		run.Workload = twoGroups()

@@ -124,6 +124,19 @@ func NearestInstance(name string) string {
 // no name. Those are the limits of its series and size, such as m5.large and m7g.large for m99g.large. Without such
 // types, they are those of all types with at least its CPUs, because a process may see only some of the machine's.
 func SlowestInstance(vendor, name string, cpus int) Instance {
+	machine := Instance{Vendor: vendor, Name: name, CPUs: cpus}
+	slowest, found := slowestInstances.Load(machine)
+	if !found {
+		slowest = findSlowest(vendor, name, cpus)
+		slowestInstances.Store(machine, slowest)
+	}
+	return slowest.(Instance)
+}
+
+// slowestInstances has the results of SlowestInstance, for which one evaluation asks hundreds of times.
+var slowestInstances sync.Map
+
+func findSlowest(vendor, name string, cpus int) Instance {
 	possible := instancesWhere(func(i Instance) bool { return i.Vendor == vendor && seriesAndSize(i.Name) == seriesAndSize(name) })
 	if possible == nil {
 		possible = instancesWhere(func(i Instance) bool { return i.Vendor == vendor && i.CPUs >= cpus })
