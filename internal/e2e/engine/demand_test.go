@@ -3,22 +3,21 @@
 package engine_test
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
 	"storebench/internal/faultfs"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/results/measure"
 	"storebench/internal/testutil/volumetest"
 	"storebench/internal/testutil/workloadtest"
 )
-
-// maxShortRunFactor replaces workloadtest.MaxDemandFactor, which lab demand applies to runs of the default length. A run of
-// 10 s misses some periodic writes: with 60 consumers, it has a quarter fewer IOPS than the default run.
-const maxShortRunFactor = 2
 
 // limitRequestSize makes a disk split large writes like the disks on which the real servers were recorded.
 func limitRequestSize(t *testing.T, disk *faultfs.Block) {
@@ -30,6 +29,32 @@ func limitRequestSize(t *testing.T, disk *faultfs.Block) {
 	must(t, os.WriteFile(path, []byte(strconv.Itoa(workload.RequestSize>>10)), 0))
 }
 
+// demandRatios has the emulator's demand over that of a real server, for each case.
+type demandRatios struct {
+	mu               sync.Mutex
+	iops, throughput []float64
+}
+
+func (r *demandRatios) add(emulator, server workloadtest.IO) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.iops = append(r.iops, emulator.IOPS/server.IOPS)
+	r.throughput = append(r.throughput, emulator.Throughput/server.Throughput)
+}
+
+// requireNoBias fails if the emulator has lost or gained I/O in all cases, by less than one case may differ.
+func (r *demandRatios) requireNoBias(t *testing.T) {
+	t.Helper()
+	const maxBias, minCases = 0.1, 20 // a few selected cases need not be typical
+	for name, ratios := range map[string][]float64{"IOPS": r.iops, "throughput": r.throughput} {
+		median := measure.Median(ratios)
+		t.Logf("the median ratio of the %s is %.2f", name, median)
+		if len(ratios) >= minCases && math.Abs(median-1) > maxBias {
+			t.Errorf("the median ratio of the %s is %.2f, want 1 within %v", name, median, maxBias)
+		}
+	}
+}
+
 // The demand that check measures agrees with the recorded I/O of real servers, for every field of a workload.
 func TestEmulatedDemand(t *testing.T) {
 	cases, err := workloadtest.DemandCases()
@@ -37,6 +62,8 @@ func TestEmulatedDemand(t *testing.T) {
 	realDemand := workloadtest.RealDemand(t, "../../..")
 	// Each case has its own device, and counts its I/O. Few run at once, so that all keep their rates.
 	running := make(chan struct{}, 8)
+	var ratios demandRatios
+	t.Cleanup(func() { ratios.requireNoBias(t) })
 	for _, c := range cases {
 		if c.OnXFS { // TestConsumerStatesOnXFS covers what differs there
 			continue
@@ -58,10 +85,11 @@ func TestEmulatedDemand(t *testing.T) {
 			}
 			emulator := workloadtest.NewIO(measured.WriteIOPS, measured.WriteThroughput, measured.ReadThroughput)
 			for _, server := range realDemand[c.Name] {
+				ratios.add(emulator, server)
 				factor := emulator.Factor(server)
 				t.Logf("emulator %v (%s); real server %v; factor %.2f", emulator, measured.Source, server, factor)
-				if factor > maxShortRunFactor {
-					t.Errorf("they differ by more than a factor of %v", maxShortRunFactor)
+				if factor > workloadtest.MaxDemandFactor {
+					t.Errorf("they differ by more than a factor of %v", workloadtest.MaxDemandFactor)
 				}
 			}
 			// The demand takes rewritten blocks from the model if it has to, but erases must also reach the device.
