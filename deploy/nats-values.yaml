@@ -10,8 +10,9 @@
 #
 # On AWS and Azure, also enable --volume-type below. A small volume may have burst credits, and its
 # device does not show that, so without the type the check can be INCONCLUSIVE. The classes default and
-# managed-csi of AKS are standard-ssd, and managed-csi-premium is premium-ssd. After you change a flag,
-# run helm upgrade and delete the waiting pod.
+# managed-csi of AKS are standard-ssd, and managed-csi-premium is premium-ssd. On Azure, also enable
+# --instance-type with the size of your nodes. After you change a flag, run helm upgrade and delete
+# the waiting pod.
 #
 # PASS and WARN start the server. After FAIL, INCONCLUSIVE or an error, Kubernetes repeats the check
 # until it passes, so a marginal volume can pass eventually: look for restarts of the init container.
@@ -43,6 +44,7 @@ podTemplate:
             # - --profile=/etc/storebench/profile.yaml
             # - --rate=5k
             # - --volume-type=gp3
+            # - --instance-type=Standard_D4s_v5
           terminationMessagePolicy: FallbackToLogsOnError
           # The server's own, so that the pod's scheduling and QoS class do not change. A default
           # check needs 512Mi. With less than a workload needs, the check refuses to start, and its log

@@ -215,7 +215,7 @@ func (r Requirements) caveat() string {
 	return sentences(
 		"These figures come from a model",
 		fmt.Sprintf("All but the size include a %.0f%% margin, which usually covers its error", 100*(workload.Margin-1)), growth,
-		"Check the disk limits of your instance type. No cloud volume was tested, so run a check on yours, with the same workload")
+		"--instance-type adds the disk limits of your machines. No cloud volume was tested, so run a check on yours, with the same workload")
 }
 
 // page lays out the requirements. What decides them is always on the screen, and the assumptions fill the rest.
