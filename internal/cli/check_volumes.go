@@ -35,7 +35,7 @@ func (f *checkFlags) volumesRequest(cmd *cobra.Command, volumes []runner.Locatio
 		if f.servers != 0 && f.servers != len(volumes) {
 			return req, usagef("--servers %d needs a volume for each server, and not %d", f.servers, len(volumes))
 		}
-		f.servers = len(volumes)
+		f.volumes = len(volumes)
 	}
 	weakest, err := runner.WeakestHost(cmd.Context(), volumes)
 	if cmd.Context().Err() != nil {

@@ -146,6 +146,7 @@ type workloadFlags struct {
 	groupValues map[string]string       // by name, the text of each groupFlag that was given
 	from        discover.WorkloadSource // --workload-from and --creds
 	servers     int                     // 0 if the flag was not given
+	volumes     int                     // that are tested together, or 0
 
 	// The server's settings. A zero value means that the flag was not given.
 	natsConfig string // path of a nats.conf
@@ -321,7 +322,11 @@ func (f *workloadFlags) applyCluster(w *workload.Workload, found discover.Found,
 		w.Partial = true
 	}
 	if !forCluster {
-		w.Servers = cmp.Or(f.servers, found.ClusterSize, w.Servers)
+		known := cmp.Or(f.servers, found.ClusterSize, w.Servers)
+		w.Servers = cmp.Or(f.volumes, known) // the streams spread over the servers that are tested
+		if w.Partial {                       // those of the other servers are unknown, so they cannot
+			w.Servers = max(w.Servers, known)
+		}
 		return nil
 	}
 	if f.servers > 0 || w.Servers > 0 && !hasLayout {

@@ -42,10 +42,10 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 }
 
 // Loosened returns the IDs of the statistics, such as fsync.p99, for which thresholds accept a value
-// that the default profile would warn about or fail, given workload w.
-func Loosened(thresholds []Threshold, w workload.Workload) []string {
+// that the default profile or an implied threshold would warn about or fail, given workload w.
+func Loosened(thresholds []Threshold, w workload.Workload, implied ...Threshold) []string {
 	var ids []string
-	for _, builtin := range defaultThresholds() {
+	for _, builtin := range slices.Concat(defaultThresholds(), implied) {
 		sameStatistic := func(t Threshold) bool { return t.ID() == builtin.ID() }
 		if !builtin.When.Holds(w) || !slices.ContainsFunc(thresholds, sameStatistic) {
 			continue

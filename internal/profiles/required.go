@@ -39,6 +39,13 @@ func ForSyncedIOPS(untested bool) Threshold {
 	return t
 }
 
+// ForSharedBackend returns the threshold that is equivalent to judging one volume of a pool by the need of all servers.
+func ForSharedBackend() Threshold {
+	t, _ := ParseThreshold(string(metrics.BackendUtilization) + " < 100%") // the text is a constant
+	t.Level = LevelFail
+	return t
+}
+
 // clusterThresholds fail a cluster that does not do what a PASS promises under steady load, and warn of a server that
 // would be a poor leader.
 var clusterThresholds = []struct {

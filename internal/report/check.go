@@ -146,7 +146,7 @@ func (r checkBuilder) caveats() (lines page.Lines) {
 	if qualifies && !run.ChecksCluster() && profiles.Screening(run.Profile.Duration) {
 		caveats = append(caveats, "this short run is only a screening test")
 	}
-	if loosened := profiles.Loosened(run.Thresholds, run.Workload); qualifies && loosened != nil {
+	if loosened := evaluate.Loosened(run); qualifies && loosened != nil {
 		caveats = append(caveats, "a looser threshold on "+page.JoinNames(loosened)+" may hide a problem")
 	}
 	unknownDurability := func(one *results.Run) bool {

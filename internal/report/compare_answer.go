@@ -10,6 +10,7 @@ import (
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
+	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 )
@@ -87,7 +88,7 @@ func (c comparisonBuilder) noteLines() (lines page.Lines) {
 		if profiles.Screening(run.Profile.Duration) {
 			notes = append(notes, "Such short checks only screen a volume")
 		}
-		if profiles.Loosened(run.Thresholds, run.Workload) != nil {
+		if evaluate.Loosened(run) != nil {
 			notes = append(notes, "A loosened threshold may hide a problem")
 		}
 		if first.Durability == system.DurabilityUnknown && run.Volume.Durability.Reason != "" {

@@ -114,6 +114,10 @@ var reasons = map[evaluate.Reason]explanation{
 		"The workload did not run, so its needs are unknown", "use a profile with the workload step, and do not skip it",
 	},
 	evaluate.Saturated: {"Requests queue even with a warm cache, so the wait may be far longer", "fix the overload first"},
+	evaluate.UncountedRequests: {
+		"The workload kept up, but no device shows how many IOPS it used, so it may have run on burst credits",
+		"use a volume with more IOPS, or if this one has no burst credits, raise the threshold on iops_share",
+	},
 	evaluate.OwnSaturation: {
 		"That happened while storebench saturated the volume, which may have caused it",
 		"run the check again, or use --profile soak, which watches for stalls for much longer",

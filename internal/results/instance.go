@@ -26,8 +26,11 @@ func (run *Run) instanceBaseline() *InstanceBaseline {
 	if run.ChecksCluster() { // this host has none of the volumes
 		return nil
 	}
-	baseline := run.ownBaseline()
 	given, isGiven := volumetype.FindInstance(run.GivenInstanceType)
+	if isGiven && run.onLocalDisk(given.Vendor) {
+		return nil
+	}
+	baseline := run.ownBaseline()
 	if isGiven {
 		baseline = baseline.limitedTo(given)
 	}
@@ -91,10 +94,19 @@ func (run *Run) DiskVendor() string {
 	return run.Disks().Vendor
 }
 
-// hidesDisks reports whether the volume shows nothing of its storage, as on ZFS.
+// hidesDisks reports whether the volume may be on disks of this machine that it does not show, as with ZFS, Longhorn or
+// Portworx.
 func (run *Run) hidesDisks() bool {
-	_, kind := run.Volume.Backend()
-	return kind == ""
+	backend, kind := run.Volume.Backend()
+	return backend == system.PooledBackend && !system.IsNetwork(kind)
+}
+
+// onLocalDisk reports whether the volume is on a disk inside a machine of a vendor, to which the limits of its network
+// disks do not apply. A volume type says that it stands in for such a disk.
+func (run *Run) onLocalDisk(vendor string) bool {
+	backend, _ := run.Volume.Backend()
+	named, _ := volumetype.Find(run.savedType().Name) // an unknown type has no vendor
+	return run.machineVendor() == vendor && backend == system.OwnBackend && run.Disks().Vendor == "" && named.Vendor == ""
 }
 
 // limitedTo returns the lower limits of b, which may be nil, and of an instance type.

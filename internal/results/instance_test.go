@@ -118,7 +118,7 @@ func TestSavedInstance(t *testing.T) {
 
 func TestVolumesOnOneKernelShareItsInstance(t *testing.T) {
 	for others, want := range []baseline{b2s, {Name: b2s.Name, IOPS: 640, Throughput: 7.5e6}} {
-		run := runOn(azureVM, localDisk)
+		run := runOn(azureVM, azureDisk)
 		run.Colocation.SameKernel = others
 		run.GivenInstanceType = b2s.Name
 		if got := instanceOf(run); got != want {

@@ -278,6 +278,9 @@ func (g *group) colocationOf(m *member) (c results.Colocation, _ error) {
 		if other.place.Kernel == m.place.Kernel {
 			c.SameKernel++
 		}
+		if other.place.sharesDisk(m.place) {
+			c.SameDisk++
+		}
 		if other.place.Machine == m.place.Machine {
 			c.SameMachine++
 		}

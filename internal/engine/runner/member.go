@@ -76,7 +76,16 @@ type memberUpdate struct {
 }
 
 // place has values that are equal for two volumes if they have that part in common.
-type place struct{ Kernel, Machine, Queue, FileSystem, Directory string }
+type place struct {
+	Kernel, Machine, Queue, FileSystem, Directory string
+	Disks                                         []string // as the kernel names them
+}
+
+// sharesDisk reports whether two volumes have a disk in common.
+func (p *place) sharesDisk(other *place) bool {
+	isOthers := func(disk string) bool { return slices.Contains(other.Disks, disk) }
+	return p.Kernel == other.Kernel && slices.ContainsFunc(p.Disks, isOthers)
+}
 
 // placeOf returns the place of an inspected target.
 func placeOf(t *target) *place {
@@ -88,6 +97,7 @@ func placeOf(t *target) *place {
 		Queue:      fileSystem,
 		FileSystem: fileSystem,
 		Directory:  fmt.Sprint(kernel, " ", t.ID),
+		Disks:      t.Facts.DiskNames(),
 	}
 	if system.IsNetwork(t.Facts.FileSystem) { // several hosts may mount one export, which shows only in its size
 		p.FileSystem = fmt.Sprint(t.Facts.FileSystem, " ", t.Facts.SizeBytes)

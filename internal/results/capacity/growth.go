@@ -4,7 +4,6 @@ import (
 	"sort"
 
 	"storebench/internal/results"
-	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
 
@@ -62,12 +61,7 @@ func ForecastOfPlan(plan *results.Plan, c *LoadLimits) *Forecast {
 		return nil
 	}
 	check := withBuiltInLatencies(&plan.Check)
-	measured, isMeasured := measuredVolumeOf(check)
-	if evaluate.MayShareBackend(check) { // so one server has only its part
-		factors := check.Workload.ClusterFactors()
-		measured.iops.Value /= factors.IOPS
-		measured.throughput.Value /= factors.Throughput
-	}
+	measured, isMeasured := worstVolumeOf(check)
 	volume := measured.supplyFor(check)
 	if !isMeasured {
 		volume.Limits = nil

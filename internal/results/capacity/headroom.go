@@ -42,7 +42,7 @@ func HeadroomOf(run *results.Run, v evaluate.Verdict) *Headroom {
 // EstimateHeadroom returns the headroom of a run by the sizing model. It returns nil if the run has not measured the
 // capacity of a volume, or if no rate exhausts that capacity.
 func EstimateHeadroom(run *results.Run) *Headroom {
-	volume, ok := measuredVolumeOf(run)
+	volume, ok := worstVolumeOf(run)
 	check := withBuiltInLatencies(run)
 	shortageAt := func(factor float64) Resource {
 		scaled := scaledRun(check, factor)

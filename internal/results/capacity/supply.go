@@ -91,6 +91,21 @@ func measuredVolumeOf(run *results.Run) (_ measuredVolume, ok bool) {
 	return v, trustworthy && v.iops.Value > 0 && v.throughput.Value > 0 && reads.Value > 0
 }
 
+// worstVolumeOf is like measuredVolumeOf, but with the lowest rates in the worst cases of what the run does not show.
+func worstVolumeOf(run *results.Run) (worst measuredVolume, ok bool) {
+	worst, ok = measuredVolumeOf(run)
+	for _, assumed := range evaluate.WorstCases(run) {
+		v, _ := measuredVolumeOf(assumed) // an assumption does not change whether it was measured
+		if v.iops.Value < worst.iops.Value {
+			worst.iops = v.iops
+		}
+		if v.throughput.Value < worst.throughput.Value {
+			worst.throughput = v.throughput
+		}
+	}
+	return worst, ok
+}
+
 // supplyFor returns what the volume offers to the workload of a run. The space depends on that workload if the volume
 // already holds a part of its store.
 func (v measuredVolume) supplyFor(run *results.Run) Supply {

@@ -14,6 +14,7 @@ import (
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/system"
+	"storebench/internal/results/volumetype"
 	"storebench/internal/text/escape"
 )
 
@@ -41,20 +42,25 @@ func (n ClusterNeed) String() string {
 	return fmt.Sprintf("%d servers need %s IOPS and %s in all", n.Servers, formatCount(n.IOPS), formatThroughput(n.Throughput))
 }
 
-// loadOfAllServers returns the need of all servers for a rate, as a multiple of the need of the busiest one.
+// loadOfAllServers returns the need of all servers for a rate, as a multiple of the need of the tested volumes.
 func loadOfAllServers(run *results.Run, rate metrics.Metric) float64 {
 	factors := run.Workload.ClusterFactors()
+	factor := factors.Throughput
 	if rate == metrics.WriteIOPS {
-		return factors.IOPS
+		factor = factors.IOPS
 	}
-	return factors.Throughput
+	return max(1, factor/float64(len(run.Whole().Volumes)))
 }
 
-// sharingBackend returns a copy of run whose volume has only one server's part of what it delivered. Volumes that were
-// tested together have delivered only that.
+// lacksServers reports whether the cluster has more servers than the run has tested volumes.
+func lacksServers(run *results.Run) bool {
+	return len(run.Whole().Volumes) < run.Workload.ServerCount()
+}
+
+// sharingBackend returns a copy of run whose volume has only one server's part of what the tested ones delivered.
 func sharingBackend(run *results.Run) *results.Run {
 	shared := *run
-	shared.Assumed.SharedBackend = !run.Together()
+	shared.Assumed.SharedBackend = !run.Together() || lacksServers(run)
 	return &shared
 }
 
@@ -85,36 +91,31 @@ func backendUtilization(run *results.Run) (highest derivation, found bool) {
 }
 
 // BackendOf returns the backend of a run's volume, and the kind of storage that shows it. The name of a type explains
-// only a device that does not show its backend.
+// only a virtual disk, or invisible disks on a machine of its own vendor.
 func BackendOf(run *results.Run) (system.Backend, string) {
 	backend, kind := run.Volume.Backend()
 	hasNamedLimits := run.KnownType().IOPS > 0
 	// Some disks of EC2 and Azure look like those of any other hypervisor.
 	isCloudDisk := run.Host.Platform != "" && run.Disks().Vendor != ""
-	showsNothing := backend == system.HiddenBackend || kind == ""
-	if showsNothing && (hasNamedLimits || isCloudDisk) {
+	named, _ := volumetype.Find(run.KnownType().Name) // an unknown type has no vendor
+	explainsInvisible := kind == "" && hasNamedLimits && named.Vendor == run.DiskVendor()
+	if explainsInvisible || backend == system.HiddenBackend && (hasNamedLimits || isCloudDisk) {
 		backend = system.OwnBackend
 	}
 	return backend, kind
 }
 
-// isAloneOn reports whether a run has tested only one server's volume, on a kind of backend. It is false if the user
+// isAloneOn reports whether a run lacks the volumes of some servers, on a kind of backend. It is false if the user
 // has a failure threshold on the need of all servers, and so has said how much of that the backend must deliver.
 func isAloneOn(run *results.Run, kind system.Backend) bool {
 	backend, _ := BackendOf(run)
-	isUsers := func(t profiles.Threshold) bool {
-		return t.Metric == metrics.BackendUtilization && t.Custom && t.Level == profiles.LevelFail
-	}
-	lacksServers := !run.Together() && run.Workload.ServerCount() > 1
-	return backend == kind && lacksServers && !slices.ContainsFunc(run.Thresholds, isUsers)
+	isUsers := func(t profiles.Threshold) bool { return t.Custom && failsAbove(t, metrics.BackendUtilization) }
+	return backend == kind && lacksServers(run) && !slices.ContainsFunc(run.Thresholds, isUsers)
 }
 
-// MayShareBackend reports whether a run has tested one volume of pooled storage, and is judged by the need of all servers.
-func MayShareBackend(run *results.Run) bool { return isAloneOn(run, system.PooledBackend) }
-
-// onPooledBackend returns a copy of run that shares its backend with the other servers, or nil unless it MayShareBackend.
+// onPooledBackend returns a copy of run that shares its backend with the other servers, or nil unless it may.
 func onPooledBackend(run *results.Run) []*results.Run {
-	if !MayShareBackend(run) {
+	if !isAloneOn(run, system.PooledBackend) {
 		return nil
 	}
 	return []*results.Run{sharingBackend(run)}
@@ -169,7 +170,7 @@ func TogetherCommand(run *results.Run) string {
 }
 
 func testTogether(run *results.Run, _ Finding) string {
-	if run.Together() {
+	if run.Together() && !lacksServers(run) {
 		return "use a faster backend"
 	}
 	return "test the volumes of all servers together, with the same workload: " + TogetherCommand(run)

@@ -54,7 +54,7 @@ func DemandOf(run *results.Run) *MeasuredDemand {
 	}
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 	d.WriteIOPS, d.Source = neededWriteIOPS(run, d.ReadIOPS, d.Fsyncs)
-	if keptUpWithFsyncs(run) {
+	if keptUpWithFsyncs(run) && !hasUnsyncedMessages(run.Workload) && countsRequests(rec) {
 		d.WriteIOPS = min(d.WriteIOPS, mostWriteIOPSDelivered(rec, d.Fraction))
 	}
 	if d.WriteIOPS <= 0 { // every workload writes, so nothing was counted
@@ -74,7 +74,7 @@ func neededWriteIOPS(run *results.Run, readIOPS, fsyncs float64) (float64, metri
 	onDevice := rec.Rounds.Readings(metrics.DemandDeviceIOPS).Median()
 	requests := rec.Rounds.Readings(metrics.DemandProcessIOPS)
 	requested := requests.Median()
-	if onDevice == 0 { // the device is not visible
+	if !countsRequests(rec) {
 		return requested, metrics.DemandProcessIOPS
 	}
 
@@ -83,18 +83,35 @@ func neededWriteIOPS(run *results.Run, readIOPS, fsyncs float64) (float64, metri
 		return requested, metrics.DemandProcessIOPS
 	}
 
-	// A busy machine must make the volume look neither better nor worse. So the requests count here too, but without the
-	// commits that they may overstate.
+	// Neither a busy machine nor one synced stream among others must make the volume look better or worse. So the requests
+	// count here too, but without the commits that they may overstate.
 	waitedForCPUs := requests.Rounds().CPUUse().Limit() >= measure.CPUsContended
+	mayHaveMerged := waitedForCPUs || waitedForVolume && hasUnsyncedMessages(run.Workload)
 	withoutCommits := requested - fsyncs*workload.CommitWrites
-	if waitedForCPUs && withoutCommits > onDevice {
+	if mayHaveMerged && withoutCommits > onDevice {
 		return withoutCommits, metrics.DemandProcessIOPS
 	}
 	return onDevice, metrics.DemandDeviceIOPS
 }
 
+// countsRequests reports whether the volume has a device that showed how many requests it completed.
+func countsRequests(rec *results.Recording) bool {
+	return rec.Rounds.Readings(metrics.DemandDeviceIOPS).Median() > 0
+}
+
+// hasUnsyncedMessages reports whether some messages of w do not wait for an fsync. Their consumers can lag unnoticed.
+func hasUnsyncedMessages(w workload.Workload) bool {
+	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool { return g.Rate > 0 && !w.Server.WaitsForFsync(g) })
+}
+
+// overstatesIOPS reports whether the IOPS of a run are only an upper bound, because it does not show how many commits its
+// fsyncs have shared.
+func overstatesIOPS(run *results.Run) bool {
+	return keptUpWithFsyncs(run) && !countsRequests(&run.Recording)
+}
+
 // keptUpWithFsyncs reports whether a workload has kept up although its messages wait for fsyncs. Those share journal
-// commits as the volume gets busy, so such a workload needed no more IOPS than it got.
+// commits as the volume gets busy, so those messages needed no more IOPS than they got.
 func keptUpWithFsyncs(run *results.Run) bool {
 	return run.Workload.WaitsForFsync() && !fellBehind(&run.Recording)
 }

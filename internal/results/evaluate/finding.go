@@ -168,6 +168,9 @@ const (
 	OwnSaturation    Reason = "own-saturation"    // the volume stalled only while storebench saturated it
 )
 
+// UncountedRequests is the reason if a workload kept up with its fsyncs, and no device shows how many IOPS that took.
+const UncountedRequests Reason = "uncounted-requests"
+
 // HiddenBackend is the reason of RuleBackend if the verdict assumes that the other servers do not share the backend.
 const HiddenBackend Reason = "hidden-backend"
 

@@ -39,11 +39,14 @@ type setup struct {
 	Type          string // as the user names it
 	Instance      string
 	Queue         string // "short", "long", or "" if it is not visible
+	Uncounted     bool   // the device does not show its requests
 
 	// The windows of the saturations. Only the last volume has these, and the others have the first window all the time.
 	IOPS, Throughput []float64
 	// LateIOPS are those of a short round at the end, or 0.
 	LateIOPS float64
+	// Refilled adds a later saturation, which has the first window of IOPS all the time.
+	Refilled bool
 	Stall    time.Duration
 	StallAt  metrics.Metric // in the last round of this metric
 }
@@ -155,6 +158,9 @@ func (s setup) volume(t *testing.T, isLast bool) *results.Run {
 		return runtest.Saturated(metric, windows...)
 	}
 	load, others := healthyRounds(run.Workload, run.Thresholds)
+	if s.Uncounted {
+		load.Measurements = slices.DeleteFunc(load.Measurements, func(m measure.Measurement) bool { return m.Metric == metrics.DemandDeviceIOPS })
+	}
 	runtest.AddStep(run, "others", others)
 	step := runtest.AddStep(run, "workload", load)
 	step.Seconds = load.Elapsed
@@ -163,6 +169,9 @@ func (s setup) volume(t *testing.T, isLast bool) *results.Run {
 		step.LimitedBy = measure.ResourceCPUs
 	}
 	iops := []measure.Round{saturated(metrics.WriteIOPS, s.IOPS)}
+	if s.Refilled {
+		iops = append(iops, saturated(metrics.WriteIOPS, slices.Repeat(s.IOPS[:1], len(s.IOPS))))
+	}
 	if s.LateIOPS > 0 && isLast {
 		iops = append(iops, runtest.Round(measure.Value(metrics.WriteIOPS, s.LateIOPS)))
 	}
@@ -228,6 +237,7 @@ var badNews = []struct {
 	}},
 	{"a machine that hides its type", func(s *setup, _ *rand.Rand) { s.Instance = "" }},
 	{"an invisible queue", func(s *setup, _ *rand.Rand) { s.Queue = "" }},
+	{"a device without counters", func(s *setup, _ *rand.Rand) { s.Uncounted = true }},
 	{"a type's name on a pool", func(s *setup, _ *rand.Rand) {
 		if s.Kind == "Ceph RBD" {
 			s.Type = "gp3"
@@ -289,6 +299,22 @@ func TestBadNewsNeverLowersNeed(t *testing.T) {
 		}
 		if before, after := s.need(t), worse.need(t); after.IOPS < before.IOPS || after.Throughput < before.Throughput {
 			t.Errorf("%s lowers the need from %v to %v:\n%+v", change.name, before, after, s)
+		}
+	}
+}
+
+// Credit refills between two saturations, so the second one cannot take back how far the first one fell.
+func TestRefilledCreditNeverHidesFall(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(5, 0))
+	for range generatedSetups {
+		s := generateSetup(random)
+		s.LateIOPS = 0
+		s.Refilled = true
+		s.IOPS[len(s.IOPS)-1] /= logUniform(random, 1, 30)
+		low := CapacityOf(&s.volume(t, true).Recording, metrics.WriteIOPS).Low
+		if slowest := slices.Min(s.IOPS); low > slowest {
+			t.Errorf("the low end is %.0f IOPS after a window of %.0f:\n%+v", low, slowest, s)
 		}
 	}
 }

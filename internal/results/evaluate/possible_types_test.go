@@ -74,11 +74,19 @@ func onHost(platform system.Platform, instanceType string) edit {
 	}
 }
 
+func asInstance(instanceType string) edit {
+	return func(run *results.Run) { run.GivenInstanceType = instanceType }
+}
+
 func inClass(class string) edit {
 	return func(run *results.Run) { run.Labels = map[string]string{"storage-class": class} }
 }
 
 var onZFS = on(&system.Device{}, 10)
+
+var instanceStorage = onDisk("Amazon EC2 NVMe Instance Storage", 10)
+
+var longhorn = on(&system.Device{Name: "sda", Disk: "sda", Kind: "iSCSI disk", DiskSize: 500 * gib, ThrottlesWriteback: true}, 500)
 
 var xenDisk = on(&system.Device{Name: "xvdf", Disk: "xvdf", Kind: "Xen disk", DiskSize: 10 * gib, ThrottlesWriteback: true}, 10)
 
@@ -93,34 +101,37 @@ func TestCloudVolumes(t *testing.T) {
 		edits      edits
 		want       results.Status
 	}{
-		"saved-up credit":               {"", savedCredit, inconclusive},
-		"saved-up credit of gp2":        {"gp2", savedCredit, fail},
-		"more than credit explains":     {"", edits{ebs, withIOPS(20000)}, pass},
-		"too fast for a hard disk":      {"", edits{onDisk(ebsModel, 500)}, pass},
-		"a host cache":                  {"", edits{onDisk(azureModel, 30), withIOPS(8000)}, inconclusive},
-		"a fast host cache":             {"", edits{onDisk(azureModel, 30), withIOPS(80000)}, inconclusive},
-		"Hyper-V outside of Azure":      {"", edits{onDisk(azureModel, 30), onHost(system.HyperV, "")}, pass},
-		"RAID 0":                        {"", striped, inconclusive},
-		"RAID 0 of gp2":                 {"gp2", striped, fail},
-		"ZFS on EC2":                    {"", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, inconclusive},
-		"ZFS on gp3":                    {"gp3", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, pass},
-		"ZFS elsewhere":                 {"", edits{onZFS, reaching(metrics.WriteThroughput, 1e9)}, pass},
-		"Xen on EC2":                    {"", edits{xenDisk, onHost(system.EC2, "")}, inconclusive},
-		"Xen elsewhere":                 {"", edits{xenDisk}, pass},
-		"a slow disk rules out no type": {"", edits{onDisk(azureModel, 32), withIOPS(600)}, inconclusive},
-		"managed-csi, named":            {"standard-ssd", edits{onDisk(azureModel, 32), withIOPS(600)}, pass},
-		"another vendor's type":         {"pd-ssd", edits{ebs}, inconclusive},
-		"the default class of AKS":      {"", edits{onDisk(azureModel, 10), withIOPS(1400), inClass("default")}, pass},
-		"a default class elsewhere":     {"", edits{ebs, inClass("default")}, inconclusive},
-		"a small LV on a P30":           {"premium-ssd", edits{onArray("LVM volume", 20, disk("sdc", azureModel, 1024))}, pass},
-		"gp3 on a t3.micro":             {"gp3", edits{ebs, onHost(system.EC2, "t3.micro")}, fail},
-		"another type on a t3.micro":    {"other", edits{ebs, onHost(system.EC2, "t3.micro")}, fail},
-		"gp3 on an m6i.xlarge":          {"gp3", edits{ebs, onHost(system.EC2, "m6i.xlarge")}, pass},
-		"instance storage":              {"", edits{onDisk("Amazon EC2 NVMe Instance Storage", 10), onHost(system.EC2, "t3.micro")}, pass},
-		"a small unlisted instance":     {"gp3", edits{ebs, onHost(system.EC2, "t99.micro")}, inconclusive},
-		"a large unlisted instance":     {"gp3", edits{ebs, onHost(system.EC2, "m99.4xlarge")}, pass},
-		"an instance like no other":     {"gp3", edits{ebs, onHost(system.EC2, "new")}, inconclusive},
-		"an unlisted instance, settled": {"other", edits{ebs, onHost(system.EC2, "t99.micro")}, pass},
+		"saved-up credit":                {"", savedCredit, inconclusive},
+		"saved-up credit of gp2":         {"gp2", savedCredit, fail},
+		"more than credit explains":      {"", edits{ebs, withIOPS(20000)}, pass},
+		"too fast for a hard disk":       {"", edits{onDisk(ebsModel, 500)}, pass},
+		"a host cache":                   {"", edits{onDisk(azureModel, 30), withIOPS(8000)}, inconclusive},
+		"a fast host cache":              {"", edits{onDisk(azureModel, 30), withIOPS(80000)}, inconclusive},
+		"Hyper-V outside of Azure":       {"", edits{onDisk(azureModel, 30), onHost(system.HyperV, "")}, pass},
+		"RAID 0":                         {"", striped, inconclusive},
+		"RAID 0 of gp2":                  {"gp2", striped, fail},
+		"ZFS on EC2":                     {"", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, inconclusive},
+		"ZFS on gp3":                     {"gp3", edits{onZFS, onHost(system.EC2, "m6i.32xlarge")}, pass},
+		"ZFS elsewhere":                  {"", edits{onZFS, reaching(metrics.WriteThroughput, 1e9)}, pass},
+		"a type's name on ZFS elsewhere": {"standard-ssd", edits{onZFS, withIOPS(800)}, inconclusive},
+		"Longhorn on a t3.nano":          {"", edits{longhorn, withIOPS(50_000), reaching(metrics.WriteThroughput, 1e9), onHost(system.EC2, "t3.nano")}, inconclusive},
+		"instance storage, named":        {"", edits{instanceStorage, onHost(system.EC2, "t3.micro"), asInstance("t3.micro")}, pass},
+		"Xen on EC2":                     {"", edits{xenDisk, onHost(system.EC2, "")}, inconclusive},
+		"Xen elsewhere":                  {"", edits{xenDisk}, pass},
+		"a slow disk rules out no type":  {"", edits{onDisk(azureModel, 32), withIOPS(600)}, inconclusive},
+		"managed-csi, named":             {"standard-ssd", edits{onDisk(azureModel, 32), withIOPS(600)}, pass},
+		"another vendor's type":          {"pd-ssd", edits{ebs}, inconclusive},
+		"the default class of AKS":       {"", edits{onDisk(azureModel, 10), withIOPS(1400), inClass("default")}, pass},
+		"a default class elsewhere":      {"", edits{ebs, inClass("default")}, inconclusive},
+		"a small LV on a P30":            {"premium-ssd", edits{onArray("LVM volume", 20, disk("sdc", azureModel, 1024))}, pass},
+		"gp3 on a t3.micro":              {"gp3", edits{ebs, onHost(system.EC2, "t3.micro")}, fail},
+		"another type on a t3.micro":     {"other", edits{ebs, onHost(system.EC2, "t3.micro")}, fail},
+		"gp3 on an m6i.xlarge":           {"gp3", edits{ebs, onHost(system.EC2, "m6i.xlarge")}, pass},
+		"instance storage":               {"", edits{instanceStorage, onHost(system.EC2, "t3.micro")}, pass},
+		"a small unlisted instance":      {"gp3", edits{ebs, onHost(system.EC2, "t99.micro")}, inconclusive},
+		"a large unlisted instance":      {"gp3", edits{ebs, onHost(system.EC2, "m99.4xlarge")}, pass},
+		"an instance like no other":      {"gp3", edits{ebs, onHost(system.EC2, "new")}, inconclusive},
+		"an unlisted instance, settled":  {"other", edits{ebs, onHost(system.EC2, "t99.micro")}, pass},
 	} {
 		v := Run(editedCheck(t, tt.volumeType, tt.edits...))
 		if v.Status != tt.want {
@@ -140,6 +151,7 @@ func TestSustainedIOPS(t *testing.T) {
 	oversized := disk("sda", azureModel, 32)
 	oversized.DiskSize += 1 << 20
 	shared := func(run *results.Run) { run.Colocation.SameKernel = 1 }
+	partitioned := func(run *results.Run) { run.Colocation.SameDisk = 2 }
 	for name, tt := range map[string]struct {
 		volumeType string
 		edits      edits
@@ -148,6 +160,7 @@ func TestSustainedIOPS(t *testing.T) {
 		"gp3 has no credits":       {"gp3", edits{onDisk(ebsModel, 10)}, 9000},
 		"nor has a large gp2":      {"gp2", edits{onDisk(ebsModel, 2000)}, 9000},
 		"RAID 0":                   {"gp2", edits{onArray("software RAID (raid0)", 200, twoDisks...)}, 600},
+		"three partitions":         {"gp2", edits{onDisk(ebsModel, 200), partitioned}, 200},
 		"a mirror":                 {"gp2", edits{onArray("software RAID (raid1)", 100, twoDisks...)}, 300},
 		"an LV on two disks":       {"gp2", edits{onArray("LVM volume", 300, twoDisks...)}, 300},
 		"an LV on a P20":           {"premium-ssd", edits{onArray("LVM volume", 20, disk("sdc", azureModel, 512))}, 2300},

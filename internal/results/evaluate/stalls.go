@@ -10,6 +10,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/cause"
 	"storebench/internal/results/measure"
+	"storebench/internal/text/units"
 )
 
 // Stalls describes I/O stalls that recur. Times are in seconds.
@@ -57,11 +58,28 @@ func isSaturatedAt(rec *results.Recording, moment time.Time) bool {
 // exceededOnlyBySaturation reports whether a threshold on the stalls would pass without those that storebench may have
 // caused.
 func (c *decision) exceededOnlyBySaturation() bool {
-	isVolumes := func(r measure.Reading) bool {
-		stalls := measure.Readings{r}.Stalls()
-		return len(stalls) == 0 || len(withoutOwn(&c.run.Recording, stalls)) > 0
+	rec := &c.run.Recording
+	isVolumes := func(s measure.StallPeriod) bool {
+		return !c.Threshold.Passes(s.Seconds) && !isSaturatedAt(rec, s.Begin)
 	}
-	return c.Metric() == metrics.IOStall && !slices.ContainsFunc(c.violating(), isVolumes)
+	exceededByVolume := func(r measure.Reading) bool {
+		waits := longestWaits(r)
+		explained := slices.ContainsFunc(waits, func(s measure.StallPeriod) bool { return !c.Threshold.Passes(s.Seconds) })
+		return !explained || r.Latency.Failed > 0 || slices.ContainsFunc(waits, isVolumes)
+	}
+	return c.Metric() == metrics.IOStall && !slices.ContainsFunc(c.violating(), exceededByVolume)
+}
+
+// longestWaits returns the stalls of a reading of the canary, and its longest wait in each second that has no stall.
+func longestWaits(r measure.Reading) []measure.StallPeriod {
+	readings := measure.Readings{r}
+	waits := readings.Stalls()
+	for _, w := range readings.Windows(r.Start, 1) {
+		if w.Max < measure.StallSeconds {
+			waits = append(waits, measure.StallPeriod{Begin: r.Start.Add(units.FromSeconds(w.At)), Seconds: w.Max})
+		}
+	}
+	return waits
 }
 
 // recurringStalls warns of a volume that stalled more than once. Each stall may be within the threshold, but

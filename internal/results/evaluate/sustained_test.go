@@ -30,21 +30,23 @@ func TestThresholdsOnSustainedRates(t *testing.T) {
 		reason  Reason
 		repeats bool
 	}{
-		"far above the need":           {rounds{steady(3000, 3)}, 3000, Passed, "", false},
-		"credit cannot save a volume":  {rounds{windows(11_000, 300, 300)}, 300, Failed, "", false},
-		"credit could explain a pass":  {rounds{steady(800, 3)}, 800, Inconclusive, RateUncertain, true},
-		"but not for that long":        {rounds{steady(800, 3), steady(800, 12)}, 800, Passed, "", false},
-		"and it was credit":            {rounds{steady(800, 3), steady(480, 12)}, 480, Failed, "", false},
-		"too close to call":            {rounds{steady(520, 3), steady(520, 12), steady(520, 24)}, 520, Inconclusive, RateUncertain, false},
-		"one slow window":              {rounds{windows(3000, 3000, 100, 3000)}, 1550, Inconclusive, RateUncertain, true},
-		"one fast window":              {rounds{windows(300, 300, 600, 300)}, 450, Inconclusive, RateUncertain, true},
-		"a repeat erases no slow rate": {rounds{steady(400, 3), steady(3000, 12)}, 3000, Inconclusive, RateUncertain, true},
-		"slower in the latest round":   {rounds{steady(3000, 3), short(100)}, 3000, Inconclusive, RateUncertain, true},
-		"faster in the latest round":   {rounds{steady(300, 3), short(11_000)}, 300, Failed, "", false},
-		"unsettled":                    {rounds{unsettled(3000)}, 3000, Inconclusive, RateUnsettled, true},
-		"unsettled, and too slow":      {rounds{unsettled(300)}, 300, Failed, "", false},
-		"settled in the next round":    {rounds{unsettled(3000), steady(2000, 12)}, 2000, Passed, "", false},
-		"unsettled in every round":     {rounds{unsettled(3000), unsettled(2500), unsettled(2000)}, 2000, Inconclusive, RateUnsettled, false},
+		"far above the need":             {rounds{steady(3000, 3)}, 3000, Passed, "", false},
+		"credit cannot save a volume":    {rounds{windows(11_000, 300, 300)}, 300, Failed, "", false},
+		"credit could explain a pass":    {rounds{steady(800, 3)}, 800, Inconclusive, RateUncertain, true},
+		"but not for that long":          {rounds{steady(800, 3), steady(800, 12)}, 800, Passed, "", false},
+		"and it was credit":              {rounds{steady(800, 3), steady(480, 12)}, 480, Failed, "", false},
+		"too close to call":              {rounds{steady(520, 3), steady(520, 12), steady(520, 24)}, 520, Inconclusive, RateUncertain, false},
+		"one slow window":                {rounds{windows(3000, 3000, 100, 3000)}, 1550, Inconclusive, RateUncertain, true},
+		"one fast window":                {rounds{windows(300, 300, 600, 300)}, 450, Inconclusive, RateUncertain, true},
+		"a repeat erases no slow rate":   {rounds{steady(400, 3), steady(3000, 12)}, 3000, Inconclusive, RateUncertain, true},
+		"slower in the latest round":     {rounds{steady(3000, 3), short(100)}, 3000, Inconclusive, RateUncertain, true},
+		"faster in the latest round":     {rounds{steady(300, 3), short(11_000)}, 300, Failed, "", false},
+		"unsettled":                      {rounds{unsettled(3000)}, 3000, Inconclusive, RateUnsettled, true},
+		"unsettled, and too slow":        {rounds{unsettled(300)}, 300, Failed, "", false},
+		"settled in a round as long":     {rounds{unsettled(3000), steady(2000, 12)}, 2000, Inconclusive, RateUnsettled, true},
+		"settled in a longer round":      {rounds{unsettled(3000), steady(2000, 12), steady(2000, 24)}, 2000, Passed, "", false},
+		"a repeat erases no slow window": {rounds{windows(3000, 3000, 3000, 50), steady(3000, 12)}, 3000, Inconclusive, RateUncertain, true},
+		"unsettled in every round":       {rounds{unsettled(3000), unsettled(2500), unsettled(2000)}, 2000, Inconclusive, RateUnsettled, false},
 	} {
 		for _, threshold := range []string{"iops_share < 100%", "write_iops > 500/s"} {
 			run := runWithIOPS(t, threshold, tt.rounds...)

@@ -32,24 +32,6 @@ func applyThresholds(run *results.Run) (findings []Finding) {
 	return findings
 }
 
-// thresholdsOf returns the thresholds by which a run is judged. Those are its own, and one on the IOPS if its messages
-// wait for fsyncs. Only the user's threshold on the need of all servers counts, because that need is an unknown fact.
-func thresholdsOf(run *results.Run) []profiles.Threshold {
-	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
-		return t.Metric == metrics.BackendUtilization && !t.Custom
-	})
-	limitsIOPS := func(t profiles.Threshold) bool {
-		return t.Metric == metrics.IOPSUtilization && t.Level == profiles.LevelFail && !t.Op.HigherIsBetter()
-	}
-	measuresIOPS := run.StepOf(metrics.IOPSUtilization).Name != ""
-	if !run.Workload.WaitsForFsync() || !measuresIOPS || slices.ContainsFunc(thresholds, limitsIOPS) {
-		return thresholds
-	}
-	demand := DemandOf(run)
-	exceedsBaseline := demand != nil && demand.WriteIOPS+demand.ReadIOPS >= min(baselinesOf(run, metrics.WriteIOPS))
-	return append(thresholds, profiles.ForSyncedIOPS(exceedsBaseline || run.Assumed.SharedBackend))
-}
-
 // scopesOf returns the stream groups or servers for which a threshold on a metric is evaluated. There is
 // always at least one scope, if only "" for the whole run, so that a threshold cannot pass without data.
 func scopesOf(run *results.Run, metric metrics.Metric, readings measure.Readings) []string {
@@ -233,6 +215,12 @@ func (c *decision) compareDerived() {
 	c.values = slices.Repeat([]float64{d.value}, len(c.Readings))
 	c.compareValue(d.value)
 	c.applyCapacityCaveats(d.capacity, c.Readings)
+	if c.Metric() == metrics.IOPSUtilization && overstatesIOPS(c.run) {
+		c.ValueKind = UpperBound
+		if c.Outcome == Failed {
+			c.setInconclusive(UncountedRequests)
+		}
+	}
 	c.requireBothEnds(c.deriveAt(results.LowestRates), c.deriveAt(results.HighestRates))
 }
 

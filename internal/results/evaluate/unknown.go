@@ -29,6 +29,10 @@ func unknownsOf(run *results.Run) []unknown {
 	return slices.DeleteFunc(all, func(u unknown) bool { return u.worstCases(run) == nil })
 }
 
+// WorstCases returns a copy of a run for each combination of the worst cases of what it does not show. Without any such
+// fact, that is the run alone.
+func WorstCases(run *results.Run) []*results.Run { return combinedCases(run, unknownsOf(run)) }
+
 // withLongQueue returns a copy of run whose device does not limit its writeback, or nil if the device shows whether it does.
 func withLongQueue(run *results.Run) []*results.Run {
 	if run.Volume.LimitsWriteback() || hasLongQueue(run) {

@@ -26,7 +26,7 @@ func limitedToType(run *results.Run, c Capacity) Capacity {
 }
 
 // baselinesOf returns the rates to which the types of the volume and of the instance cap a metric. Each is infinite if
-// there is no such cap. Directories on one volume get equal parts of it.
+// there is no such cap. Volumes on one disk get equal parts of it.
 func baselinesOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance float64) {
 	choose := func(iops, throughput float64) float64 {
 		switch metric {
@@ -40,7 +40,7 @@ func baselinesOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance 
 	ofVolume, ofInstance = math.Inf(1), math.Inf(1)
 	t := run.KnownType()
 	if !t.MeasurementsStand {
-		ofVolume = choose(t.IOPS, t.Throughput) / float64(run.OnQueue())
+		ofVolume = choose(t.IOPS, t.Throughput) / float64(run.OnDisk())
 	}
 	if t.Instance != nil && !t.Instance.Assumed {
 		ofInstance = choose(t.Instance.IOPS, t.Instance.Throughput)

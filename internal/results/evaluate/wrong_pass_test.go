@@ -10,6 +10,7 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
@@ -78,6 +79,96 @@ func TestSyncAlwaysOnBaseline(t *testing.T) {
 	}
 }
 
+// Without the device's count, the 1,398 requests of the stores are an upper bound.
+func TestSyncAlwaysWithoutCounters(t *testing.T) {
+	t.Parallel()
+	for iops, want := range map[float64]results.Status{100: inconclusive, 500: inconclusive, 3000: pass} {
+		run := readSaved(t, "corpus/sync-always")
+		withIOPS(iops)(run)
+		reaching(metrics.DemandDeviceIOPS, 0)(run)
+		if got := Run(run).Status; got != want || math.Round(DemandOf(run).WriteIOPS) != 1398 {
+			t.Errorf("on %v IOPS: %v for a need of %.0f, want %v", iops, got, DemandOf(run).WriteIOPS, want)
+		}
+	}
+}
+
+func TestSyncedStreamHidesNoShortageOfOthers(t *testing.T) {
+	t.Parallel()
+	run := editedCheck(t, "", withIOPS(500), reaching(metrics.DemandDeviceIOPS, 480),
+		reaching(metrics.DemandProcessIOPS, 2000), reaching(metrics.DemandFsyncs, 5))
+	run.Workload.Server.SyncInterval = workload.SyncAlways
+	run.Workload.Streams[0].Replicas = 1
+	synced := run.Workload.Streams[0]
+	synced.Rate = 1
+	run.Workload.Streams[0].Config.PersistMode = workload.PersistAsync
+	run.Workload.Streams = append(run.Workload.Streams, synced)
+	if got := DemandOf(run).WriteIOPS; got != 1990 {
+		t.Errorf("the need is %v IOPS, want the 2,000 requests without the commits of 5 fsyncs", got)
+	}
+}
+
+// withThreshold applies a threshold as the flag --threshold does.
+func withThreshold(t *testing.T, run *results.Run, text string) *results.Run {
+	t.Helper()
+	threshold, err := profiles.ParseThreshold(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	threshold.Level = profiles.LevelFail
+	run.Thresholds = profiles.Override(run.Thresholds, run.Workload.Rate(), threshold)
+	return run
+}
+
+func TestThresholdsRemoveNoGuardSilently(t *testing.T) {
+	t.Parallel()
+	onPool := func() *results.Run {
+		run := readSaved(t, "released/second/sync-always-238")
+		run.Volume.Device.Kind = "Ceph RBD"
+		return run
+	}
+	onBaseline := func() *results.Run { // it needs 119% of that
+		run := readSaved(t, "corpus/sync-always")
+		run.SetVolumeType("gp2", 260*gib)
+		return run
+	}
+	for _, tt := range []struct {
+		run       *results.Run
+		threshold string
+		want      results.Status
+		loosened  string
+	}{
+		{onPool(), "backend_utilization > 1%", inconclusive, ""},
+		{onPool(), "backend_utilization < 1000%", warn, "backend_utilization"},
+		{onBaseline(), "iops_share < 130%", fail, ""},
+		{onBaseline(), "iops_share < 1000%", pass, "iops_share"},
+	} {
+		run := withThreshold(t, tt.run, tt.threshold)
+		got := Run(run).Status
+		if got != tt.want || tt.loosened != "" && !slices.Contains(Loosened(run), tt.loosened) {
+			t.Errorf("%s: %v with the looser thresholds %q, want %v with %q", tt.threshold, got, Loosened(run), tt.want, tt.loosened)
+		}
+	}
+}
+
+// Each of three volumes of a pool has 1,300 IOPS for a need of 800. Nine servers would have 433 each.
+func TestUntestedServersShareThePool(t *testing.T) {
+	t.Parallel()
+	for servers, want := range map[int]results.Status{3: pass, 9: inconclusive} {
+		var volumes []*results.Run
+		for range 3 {
+			run := editedCheck(t, "", withIOPS(1300), reaching(metrics.DemandDeviceIOPS, 800), reaching(metrics.DemandProcessIOPS, 800))
+			run.Volume.Device.Kind = "Ceph RBD"
+			run.Workload.Partial = true
+			run.Workload.Servers = servers
+			volumes = append(volumes, run)
+		}
+		v := OfCheck(runtest.Join(volumes...)).Verdict
+		if v.Has(RuleBackend) != (want == inconclusive) || exitRank(v.Status) != exitRank(want) {
+			t.Errorf("%d servers: %v with %+v, want %v", servers, v.Status, v.Problems(), want)
+		}
+	}
+}
+
 func TestOwnStallsAreNoWarning(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"own-stalls", "pool-fail"} {
@@ -117,6 +208,25 @@ func TestStallsDuringSaturation(t *testing.T) {
 		if got := Run(run).Status; got != tt.want {
 			t.Errorf("two stalls of %v during %s: %v, want %v", tt.length, tt.during, got, tt.want)
 		}
+	}
+}
+
+// One round of the canary has both a stall of the volume and a longer one that storebench may have caused.
+func TestOwnStallBesideShorterOne(t *testing.T) {
+	t.Parallel()
+	run := readSaved(t, "verdicts/unknown-type")
+	run.SetVolumeType(results.OtherVolumeType, 0)
+	load := run.Rounds.Readings(metrics.Backlog)[0].Start.Sub(run.Started)
+	saturation := run.Rounds.Readings(metrics.WriteIOPS)[0].Start.Sub(run.Started)
+	stalls := runtest.Record(func(shard *measure.Shard) {
+		shard.Record(load+time.Second, 600*ms)
+		shard.Record(saturation+5*time.Second, 5*time.Second)
+	})
+	round := measure.NewRound(run.Started, time.Minute, measure.SystemStats{}, measure.Latency(metrics.IOStall, stalls))
+	round.Step = "canary"
+	run.Rounds = append(run.Rounds, round)
+	if v := Run(run); v.Status != inconclusive {
+		t.Errorf("%v for %s, want %v", v.Status, v.Problems()[0].ID(), inconclusive)
 	}
 }
 

@@ -14,7 +14,7 @@ package measure
 // A volume that is only a little faster than its limit spends its credit slowly, and looks steady meanwhile. No window
 // shows that, so the sustained rate is an interval. A longer saturation narrows it.
 
-import "slices"
+import "math"
 
 const (
 	// savedSeconds is how much of its sustained rate a volume may save up, and then spend at any speed. Vendors do not
@@ -25,6 +25,10 @@ const (
 	// follows a stall, in which credit has accrued.
 	minSettledRatio = 0.95
 	maxSettledRatio = 1.25
+
+	// A rate that has not settled takes a saturation that is so many times as long. One of the same length may run on
+	// refilled credit, and end before the point at which the rate changed.
+	settlingFactor = 1.5
 )
 
 // Saturation is the time in which a volume was saturated to measure a rate. The round of that rate covers only the last
@@ -99,8 +103,9 @@ type SustainedRate struct {
 // Sustained returns the rate that the readings show, with the readings that its Value comes from. There must be at least
 // one reading, and each must have a Value.
 //
-// The last saturation gives the rate. Without one, as for the publishes of real servers, the median round does. A
-// volume cannot be relied on for more than it delivered in an earlier saturation, or in its latest round.
+// The last saturation gives the rate. Without one, as for the publishes of real servers, the median round does. Credit
+// may have refilled before that saturation, so a volume cannot be relied on for more than it delivered in an earlier
+// one, or in its latest round.
 func (readings Readings) Sustained() (SustainedRate, Readings) {
 	median := readings.Median()
 	rate := SustainedRate{Low: median, Value: median, High: median}
@@ -110,12 +115,27 @@ func (readings Readings) Sustained() (SustainedRate, Readings) {
 		source = saturations[len(saturations)-1:]
 		rate = source[0].Saturation.interval(*source[0].Value)
 	}
+	for _, r := range saturations {
+		rate.Low = min(rate.Low, *r.Value, r.Saturation.slowestWindow())
+		if r.Saturation.Unsettled && source[0].Saturation.Seconds < settlingFactor*r.Saturation.Seconds {
+			rate.Low = 0
+		}
+	}
 	latest := readings[len(readings)-1]
-	rate.Low = slices.Min(append(saturations.Values(), rate.Low, *latest.Value))
+	rate.Low = min(rate.Low, *latest.Value)
 	return rate, source
 }
 
-// interval returns the sustained rate that s shows. value is the rate that was saved with it.
+// slowestWindow returns the lowest rate in the later half of s. It is infinite if no windows were saved.
+func (s Saturation) slowestWindow() float64 {
+	slowest := math.Inf(1)
+	for _, w := range s.laterHalf() {
+		slowest = min(slowest, w.Rate)
+	}
+	return slowest
+}
+
+// interval returns the rates from the lowest limit that allows s to its fastest window. value is the rate that was saved with it.
 func (s Saturation) interval(value float64) SustainedRate {
 	overall := value
 	if len(s.Windows) > 0 { // credit also accrues during a slow start
@@ -123,11 +143,7 @@ func (s Saturation) interval(value float64) SustainedRate {
 	}
 	rate := SustainedRate{Low: WithoutSavedCredit(overall, s.Seconds), Value: value, High: value}
 	for _, w := range s.laterHalf() {
-		rate.Low = min(rate.Low, w.Rate)
 		rate.High = max(rate.High, w.Rate)
-	}
-	if s.Unsettled {
-		rate.Low = 0
 	}
 	return rate
 }

@@ -81,6 +81,16 @@ func (v Volume) allDevices() []Device {
 	return devices
 }
 
+// DiskNames returns the kernel's names of the disks of v, as far as they are visible.
+func (v Volume) DiskNames() (names []string) {
+	for _, d := range v.diskDevices() {
+		if d.Disk != "" {
+			names = append(names, d.Disk)
+		}
+	}
+	return names
+}
+
 // diskDevices returns one device for each disk of v.
 func (v Volume) diskDevices() (disks []Device) {
 	for _, d := range v.allDevices() {
