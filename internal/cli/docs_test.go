@@ -143,8 +143,12 @@ func TestCompatibleKeysExist(t *testing.T) {
 			}
 		}
 	}
+	files := []string{"internal/results/testdata/released/second/throttled-member"} // its verdict has changed
 	for _, sample := range []string{"check", "slow", "capacity", "pool", "regression"} {
-		out, _ := executeRoot(t, "report", inRepository("docs/samples/"+sample+".json.zst"), "--json") // some exit 3
+		files = append(files, "docs/samples/"+sample)
+	}
+	for _, file := range files {
+		out, _ := executeRoot(t, "report", inRepository(file+".json.zst"), "--json") // some exit 3
 		var summary any
 		if err := json.Unmarshal([]byte(out), &summary); err != nil {
 			t.Fatal(err)

@@ -73,7 +73,7 @@ func TestRequirementsExplainThemselves(t *testing.T) {
 		}, "--threshold"},
 		{bigWorkload + " --stream-config max_age=6h -v", []string{
 			"60 MB/s of messages cause 72.8 MB/s of writes and 62.6 MB/s of reads, at most 60% of what the volume delivers",
-			"from a model", "25% margin", "growth", "run a check", "instance type",
+			"from a model", "25% margin", "growth", "run a check", "--instance-type",
 		}, "--threshold"},
 		{"--replicas 1 --streams 10", []string{"all 10 streams", "give its size with --servers"}, "Recovery"},
 		{"--replicas 1 --streams 1", []string{"holds the stream"}, "--servers"},

@@ -115,7 +115,7 @@ var reasons = map[evaluate.Reason]explanation{
 	},
 	evaluate.Saturated: {"Requests queue even with a warm cache, so the wait may be far longer", "fix the overload first"},
 	evaluate.UncountedRequests: {
-		"The workload kept up, but no device shows how many IOPS it used, so it may have run on burst credits",
+		"The workload kept up, but no device shows how many IOPS it used. It either needs fewer, or has run on burst credits",
 		"use a volume with more IOPS, or if this one has no burst credits, raise the threshold on iops_share",
 	},
 	evaluate.OwnSaturation: {

@@ -55,7 +55,7 @@ func TestCheckFlags(t *testing.T) {
 	t.Parallel()
 	runs := slices.Concat(workloadRuns(t), concurrencyRuns(), gateRuns(t))
 	t.Run("every flag is covered", func(t *testing.T) {
-		covered := map[string]bool{}
+		covered := map[string]bool{"--sudo": true, "--remote-binary": true} // by the tests over ssh; they affect no metric
 		for _, run := range runs {
 			for _, c := range run.flags {
 				covered[c.name()] = true

@@ -215,11 +215,8 @@ func (c *decision) compareDerived() {
 	c.values = slices.Repeat([]float64{d.value}, len(c.Readings))
 	c.compareValue(d.value)
 	c.applyCapacityCaveats(d.capacity, c.Readings)
-	if c.Metric() == metrics.IOPSUtilization && overstatesIOPS(c.run) {
-		c.ValueKind = UpperBound
-		if c.Outcome == Failed {
-			c.setInconclusive(UncountedRequests)
-		}
+	if c.Outcome == Failed && c.Metric() == metrics.IOPSUtilization && overstatesIOPS(c.run) {
+		c.setInconclusive(UncountedRequests)
 	}
 	c.requireBothEnds(c.deriveAt(results.LowestRates), c.deriveAt(results.HighestRates))
 }
