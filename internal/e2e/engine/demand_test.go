@@ -76,7 +76,11 @@ func TestEmulatedDemand(t *testing.T) {
 			must(t, err)
 			volume := volumetest.Block(t, faultfs.BlockConfig{FS: "ext4", Size: 2 << 30, Faults: faults})
 			limitRequestSize(t, volume)
-			profile, err := c.WriteProfile(t.TempDir(), 10*time.Second)
+			duration := 10 * time.Second
+			if c.Periodic {
+				duration = 90 * time.Second // as long as the real servers were recorded
+			}
+			profile, err := c.WriteProfile(t.TempDir(), duration)
 			must(t, err)
 			run := runCheck(t, volume.Path(), "--profile", profile, "--fail-fast=false").result()
 			measured := run.Verdict.Demand

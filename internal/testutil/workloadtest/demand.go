@@ -32,6 +32,8 @@ type demandRow struct {
 	flush time.Duration
 	// onXFS runs the row on XFS instead of ext4.
 	onXFS bool
+	// periodic marks a row whose writes come largely from writeback and other timers, which a short run misses.
+	periodic bool
 }
 
 type variant struct {
@@ -118,7 +120,7 @@ var releases = []string{"", "2.10.29", "2.11.17", "2.12.4"}
 // releaseRows cause the operations that differ between releases. Each runs with all releases, on ext4 and on XFS.
 var releaseRows = []demandRow{
 	{group: "consumers: [{count: 10, fanout: 5}]", variants: []variant{{3, false}}},
-	{group: "consumers: [{count: 60}]", variants: []variant{{3, false}}},
+	{group: "consumers: [{count: 60}]", variants: []variant{{3, false}}, periodic: true},
 	{group: oneQueue, variants: syncAlways},
 	{group: "erase_rate: 2", variants: []variant{{1, false}}},
 	{group: "keys: 600, config: {max_msgs_per_subject: 1}", variants: []variant{{1, true}}},
@@ -147,6 +149,7 @@ type DemandCase struct {
 	// first for their readers.
 	Mirrored bool
 	OnXFS    bool // instead of ext4
+	Periodic bool // a short run misses many of its writes
 	flush    time.Duration
 }
 
@@ -187,7 +190,7 @@ func DemandCases() ([]DemandCase, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", row.name(v), err)
 			}
-			cases = append(cases, DemandCase{row.name(v), w, row.mirrored, row.onXFS, row.flush})
+			cases = append(cases, DemandCase{row.name(v), w, row.mirrored, row.onXFS, row.periodic, row.flush})
 		}
 	}
 	return cases, nil
