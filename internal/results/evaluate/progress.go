@@ -91,7 +91,8 @@ func stepsToDecide(run *results.Run, f Finding, missing Missing) (names []string
 	if len(f.Readings) > 0 && f.Readings[0].Saturation != nil { // the need of all servers may rest on either step
 		step = run.StepOf(f.Readings[0].Metric)
 	}
-	if missing.InEveryRun() || roundsMeasured(run, step) >= maxRounds {
+	isMeantToBeShort := missing.ShortLoad != nil
+	if isMeantToBeShort || roundsMeasured(run, step) >= maxRounds {
 		return nil
 	}
 	return []string{step.Name}
