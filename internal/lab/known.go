@@ -39,7 +39,7 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"verdicts", "healthy, 2 CPU burners", needlessWarning,
 		"CPU contention can raise the fsync latency by a few ms. check warns of that, but does not blame the volume."},
 	{"verdicts", "500 IOPS", needlessWarning,
-		"The median fsync takes 7 ms, so the p99 exceeds its threshold of 10 ms in about half of the runs."},
+		"The workload uses 93% of the IOPS, which is too close to call. The fsync p99 also exceeds 10 ms in about half of the runs."},
 	{"verdicts", "flush 1 ms, sync always", needlessWarning, fsyncTailReason},
 	{"verdicts", "read 25 ms", needlessWarning, fsyncTailReason},
 

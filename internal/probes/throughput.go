@@ -41,10 +41,6 @@ const (
 	// Throughput keeps 32 MiB to 512 MiB of files.
 	minThroughputFiles = 8
 	maxThroughputFiles = 128
-
-	// batchTime is how long the files that are written at once should take. A slow volume thus gets one at a time,
-	// and its queue never looks like a stall.
-	batchTime = 250 * time.Millisecond
 )
 
 // fileCount returns the number of files to keep. Once that many exist, the oldest is overwritten.
@@ -94,7 +90,7 @@ func (p *Throughput) Run(ctx context.Context, env *Env) (measure.Rounds, error) 
 	writes, err := env.saturate(ctx, env.Duration/2, rateLoad{
 		window: func(length time.Duration) (measure.Round, error) { return ring.measureWrites(ctx, length) },
 		briefly: func() error {
-			_, err := ring.writeBatch(ring.batchSize)
+			_, err := ring.writeBatch(ring.batches.next())
 			return err
 		},
 	})
@@ -128,15 +124,16 @@ func throughputOf(metric metrics.Metric, rate float64, stats measure.SystemStats
 // time that a truncation takes to free and discard blocks is not the volume's throughput.
 type fileRing struct {
 	*Throughput
-	env       *Env
-	buffers   []byte                                    // one chunk for each file of a batch
-	batchSize int                                       // the number of files to write at once
-	written   int                                       // number of files written, including those that have been replaced
-	seeds     [maxThroughputFiles][chunksPerFile]uint64 // of the chunks that each file holds
+	env     *Env
+	buffers []byte // one chunk for each file of a batch
+	batches batchSizer
+	written int                                       // number of files written, including those that have been replaced
+	seeds   [maxThroughputFiles][chunksPerFile]uint64 // of the chunks that each file holds
 }
 
 func newFileRing(p *Throughput, env *Env) *fileRing {
-	return &fileRing{Throughput: p, env: env, batchSize: 1, buffers: randdata.New(minThroughputFiles * sequentialChunk)}
+	batches := newBatchSizer(min(minThroughputFiles, p.fileCount()), env.Peers != nil)
+	return &fileRing{Throughput: p, env: env, batches: batches, buffers: randdata.New(minThroughputFiles * sequentialChunk)}
 }
 
 // path returns the path of file n, counted from 0 in the order of writing.
@@ -227,13 +224,6 @@ func ifSupported(err error) error {
 	return err
 }
 
-// nextBatchSize returns the number of files that take about batchTime, given that count files took elapsed.
-func (r *fileRing) nextBatchSize(count int, elapsed time.Duration) int {
-	fitting := int(float64(count) * batchTime.Seconds() / elapsed.Seconds())
-	limit := min(minThroughputFiles, r.fileCount())
-	return max(1, min(fitting, limit))
-}
-
 // verify compares up to count of the oldest files with what was written. The files were evicted before they
 // were read, so the page cache holds only what the volume returned. buffer has the size of a chunk.
 func (r *fileRing) verify(ctx context.Context, count int, buffer []byte) error {
@@ -266,13 +256,13 @@ func (r *fileRing) measureWrites(ctx context.Context, length time.Duration) (mea
 	sampler := r.env.StartSampler()
 	start := time.Now()
 	out, runErr := load.Run(ctx, config, func(int, int64) (err error) {
-		files = r.batchSize
+		files = r.batches.next()
 		begin := time.Now()
 		syncLatency, err = r.writeBatch(files)
 		if err != nil {
 			return err
 		}
-		r.batchSize = r.nextBatchSize(files, time.Since(begin))
+		r.batches.adapt(files, time.Since(begin))
 		for range files {
 			counter.Add(0, syncLatency)
 		}

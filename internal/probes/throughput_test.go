@@ -27,8 +27,9 @@ func TestBatchSize(t *testing.T) {
 		"1 GB/s with four files": {Throughput{Overwrite: true}, 1, 4 * time.Millisecond, 4},
 		"a cache has filled":     {Throughput{}, 8, 3 * time.Second, 1},
 	} {
-		ring := fileRing{Throughput: &tt.probe}
-		if got := ring.nextBatchSize(tt.count, tt.elapsed); got != tt.want {
+		ring := newFileRing(&tt.probe, &Env{})
+		ring.batches.adapt(tt.count, tt.elapsed)
+		if got := ring.batches.next(); got != tt.want {
 			t.Errorf("%s: %d files, want %d", name, got, tt.want)
 		}
 	}
