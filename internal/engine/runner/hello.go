@@ -38,7 +38,7 @@ type hello struct {
 	Dir     dirAccess
 }
 
-// dirAccess says whether the user of a host can use a directory. Its zero value means yes.
+// dirAccess reports whether the user of a host can use a directory. Its zero value means yes.
 type dirAccess struct {
 	Problem string
 	Owner   string // another user who owns the directory, if only permissions are in the way
