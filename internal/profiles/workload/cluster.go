@@ -129,7 +129,7 @@ func (w Workload) allServers() Workload {
 		replica := g.part(g.Count)
 		replica.GetRate = g.getRateWithAllUp()
 		all.Streams = append(all.Streams, replica)
-		for range g.Replicas - 1 {
+		for range min(g.Replicas, MaxServers) - 1 { // a damaged result file may have any number
 			all.Streams = append(all.Streams, replica.onFollower())
 		}
 	}
