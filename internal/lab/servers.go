@@ -14,7 +14,6 @@ import (
 
 	"storebench/internal/faultfs"
 	"storebench/internal/nats/testcluster"
-	"storebench/internal/testutil/cgrouptest"
 	"storebench/internal/testutil/volumetest"
 )
 
@@ -41,10 +40,13 @@ type cluster struct {
 	workload clusterLoad
 	volumes  []*faultfs.Block // nil for a peer without a volume of its own
 	mounts   []string
+	dir      string      // has the configuration and the log of each server
 	logs     []string    // files
 	proxy    *routeProxy // nil unless proxied
 	cgroups  []io.Closer // that heal removes
-	closers  []io.Closer
+	// memoryLimits has the cgroup of each server that has a memory limit.
+	memoryLimits map[int]*faultfs.Cgroup
+	closers      []io.Closer
 	// stopWriteback is set by makeCold.
 	stopWriteback func() error
 }
@@ -60,37 +62,30 @@ func (r *runner) startCluster(ctx context.Context, t trial, spec clusterSpec) (*
 	}
 	servers := max(testcluster.Size, spec.workload.Servers)
 	c := &cluster{
-		workload: spec.workload,
-		volumes:  make([]*faultfs.Block, servers), mounts: make([]string, servers), logs: make([]string, servers),
+		workload: spec.workload, dir: t.dir, memoryLimits: map[int]*faultfs.Cgroup{},
+		volumes: make([]*faultfs.Block, servers), mounts: make([]string, servers), logs: make([]string, servers),
 	}
-	if err := c.start(ctx, t.dir, natsServer, spec); err != nil {
+	if err := c.start(ctx, natsServer, spec); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
 
-// launchScript starts nats-server as an operator would, with a configuration file and an
-// absolute store_dir. testcluster passes a pipe and ".", which would show in the logs.
-const launchScript = `#!/bin/sh
-store=$(pwd -P)
-config=%q/$(basename "$store").conf
-sed "s|store_dir: \".\"|store_dir: \"$store\"|" "$2" > "$config"
-exec %q -c "$config"
-`
-
 // start mounts the volumes, starts the servers and creates the streams. Close cleans up after an
 // error.
-func (c *cluster) start(ctx context.Context, dir, natsServer string, spec clusterSpec) (err error) {
+func (c *cluster) start(ctx context.Context, natsServer string, spec clusterSpec) (err error) {
 	server := spec.workload.Server
 	opts := testcluster.Options{
-		Program: filepath.Join(dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, Environment: []string{"TZ=UTC"},
+		Program: filepath.Join(c.dir, "launch"), MaxConcurrentIO: spec.ioSemaphore, Environment: []string{"TZ=UTC"},
 		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
 		Profiled: spec.profiled,
 	}
 	if server.Memory > 0 {
-		opts.Environment = append(opts.Environment, fmt.Sprintf("GOMEMLIMIT=%d", int64(server.Memory)*3/4))
+		if err := c.configure(0, serverSettings{memory: server.Memory, goMemLimit: server.Memory * 3 / 4}); err != nil {
+			return err
+		}
 	}
-	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, dir, natsServer), 0o700); err != nil {
+	if err := os.WriteFile(opts.Program, fmt.Appendf(nil, launchScript, c.dir, natsServer), 0o700); err != nil {
 		return err
 	}
 	if spec.proxied {
@@ -106,7 +101,7 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 		if err := os.Mkdir(c.store(i), 0o700); err != nil {
 			return err
 		}
-		c.logs[i] = filepath.Join(dir, serverName(i)+".log")
+		c.logs[i] = filepath.Join(c.dir, serverName(i)+".log")
 		log, err := os.Create(c.logs[i])
 		if err != nil {
 			return err
@@ -122,15 +117,6 @@ func (c *cluster) start(ctx context.Context, dir, natsServer string, spec cluste
 	defer cancel()
 	if _, err := c.WaitFormed(ctx); err != nil {
 		return err
-	}
-	if server.Memory > 0 {
-		limit, err := cgrouptest.NewMemoryLimit(int64(server.Memory))
-		if err != nil {
-			return err
-		}
-		if err := c.addToCgroup([]int{0}, limit); err != nil {
-			return err
-		}
 	}
 	if err := c.createStreams(ctx); err != nil {
 		return err

@@ -40,6 +40,8 @@ type shape struct {
 	streams, consumers, keys  int
 	rate                      int // msg/s
 	size                      units.Size
+	stored                    units.Size // 0 leaves the size of the streams open
+	version                   string     // of nats-server; empty is the linked one
 	r1, encrypted, syncAlways bool
 }
 
@@ -54,6 +56,8 @@ func (s shape) String() string {
 	add(s.keys > 0, fmt.Sprintf("%d keys", s.keys))
 	add(s.consumers > 0, fmt.Sprintf("%d consumers", s.consumers))
 	add(true, fmt.Sprintf("%d msg/s of %v", s.rate, s.size))
+	add(s.stored > 0, fmt.Sprintf("%v stored", s.stored))
+	add(s.version != "", s.version)
 	add(s.encrypted, "encrypted")
 	add(s.syncAlways, "sync always")
 	return strings.Join(parts, ", ")
@@ -61,7 +65,7 @@ func (s shape) String() string {
 
 // workload returns the workload of s.
 func (s shape) workload() workload.Workload {
-	g := workload.StreamGroup{Count: s.streams, Rate: float64(s.rate), Size: s.size, Keys: s.keys, Replicas: 3}
+	g := workload.StreamGroup{Count: s.streams, Rate: float64(s.rate), Size: s.size, Keys: s.keys, Stored: s.stored, Replicas: 3}
 	if s.r1 {
 		g.Replicas = 1
 	}
@@ -73,12 +77,15 @@ func (s shape) workload() workload.Workload {
 		g.Config.Retention = workload.RetentionWorkQueue
 	case s.kind == workload.KindKV:
 		g.Config.MaxMsgsPerSubject = 1
+	case s.stored > 0:
+		g.Config.MaxMsgs = int(int64(s.stored) / int64(s.streams) / g.RecordSize())
 	case s.encrypted: // the real streams have a limit, which gives encrypted ones larger blocks
 		const leastBytes, leastSeconds = 1 << 30, 60
 		storedBytes := max(leastBytes, leastSeconds*s.rate*int(s.size))
 		g.Config.MaxMsgs = storedBytes / s.streams / int(g.RecordSize())
 	}
 	w := workload.Workload{Streams: []workload.StreamGroup{g}}
+	w.Server.Version = s.version
 	if s.encrypted {
 		w.Server.Cipher = workload.CipherAES
 	}

@@ -1,0 +1,66 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"storebench/internal/testutil/cgrouptest"
+	"storebench/internal/text/units"
+)
+
+// launchScript starts nats-server as an operator would, with a configuration file and an
+// absolute store_dir. testcluster passes a pipe and ".", which would show in the logs.
+// It first runs the script that configure has written for the server, if there is one.
+const launchScript = `#!/bin/sh
+store=$(pwd -P)
+server=%q/$(basename "$store")
+if [ -f "$server.sh" ]; then . "$server.sh"; fi
+sed "s|store_dir: \".\"|store_dir: \"$store\"$jetstream|" "$2" > "$server.conf"
+exec %q -c "$server.conf"
+`
+
+// serverSettings are the settings that may differ between servers, and change when one restarts.
+type serverSettings struct {
+	memory     units.Size // the limit of its cgroup, which includes the page cache; 0 is none
+	goMemLimit units.Size // 0 leaves GOMEMLIMIT unset
+	maxCatchup units.Size // max_outstanding_catchup; 0 is the default
+}
+
+func (s serverSettings) String() string {
+	var parts []string
+	for _, setting := range []struct {
+		name  string
+		value units.Size
+	}{{"memory", s.memory}, {"GOMEMLIMIT", s.goMemLimit}, {"max_outstanding_catchup", s.maxCatchup}} {
+		if setting.value > 0 {
+			parts = append(parts, fmt.Sprintf("%s %v", setting.name, setting.value))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// configure gives a server new settings from its next start on.
+func (c *cluster) configure(server int, s serverSettings) error {
+	var script []byte
+	delete(c.memoryLimits, server)
+	if s.memory > 0 {
+		limit, err := cgrouptest.NewMemoryLimit(int64(s.memory))
+		if err != nil {
+			return err
+		}
+		c.closers = append(c.closers, limit)
+		c.memoryLimits[server] = limit
+		script = fmt.Appendf(script, "echo $$ > %q\n", filepath.Join(limit.Dir(), "cgroup.procs"))
+	}
+	if s.goMemLimit > 0 {
+		script = fmt.Appendf(script, "export GOMEMLIMIT=%d\n", int64(s.goMemLimit))
+	}
+	if s.maxCatchup > 0 {
+		script = fmt.Appendf(script, "jetstream=', max_outstanding_catchup: %d'\n", int64(s.maxCatchup))
+	}
+	return os.WriteFile(filepath.Join(c.dir, serverName(server)+".sh"), script, 0o600)
+}
