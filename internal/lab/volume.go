@@ -143,16 +143,6 @@ func (saved savedFiles) Close() (err error) {
 	return err
 }
 
-// replace writes a new value to a file, and saves its content.
-func (saved savedFiles) replace(path, value string) error {
-	old, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	saved[path] = old
-	return os.WriteFile(path, []byte(value), 0)
-}
-
 // setQueue applies the queue settings of s to a disk. Close the result before the disk: a loop device keeps its
 // settings for its next user.
 func (s volumeSpec) setQueue(disk *faultfs.Block) (saved savedFiles, err error) {
@@ -167,7 +157,12 @@ func (s volumeSpec) setQueue(disk *faultfs.Block) (saved savedFiles, err error) 
 	saved = savedFiles{}
 	for name, value := range settings {
 		path := filepath.Join("/sys/block", filepath.Base(disk.Device()), "queue", name)
-		if err := saved.replace(path, value); err != nil {
+		old, err := os.ReadFile(path)
+		if err == nil {
+			saved[path] = old
+			err = os.WriteFile(path, []byte(value), 0)
+		}
+		if err != nil {
 			return saved, err
 		}
 	}
