@@ -45,6 +45,13 @@ func (s *Store) openConsumerStore(cfg *server.ConsumerConfig) (server.ConsumerSt
 	return store, nil
 }
 
+// Start writes the first state of a new consumer, as a server does when it creates one. Each later state then replaces
+// a file, which a file system may write out at once.
+func (c *Consumer) Start() error {
+	defer c.signalChange()
+	return c.store.SetStarting(0)
+}
+
 // Delivery is the first delivery of a message to a consumer.
 type Delivery struct {
 	ConsumerSeq, StreamSeq uint64

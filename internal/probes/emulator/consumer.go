@@ -116,6 +116,9 @@ func (c *emulatedConsumer) openState(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := c.state.Start(); err != nil {
+		return err
+	}
 	if !s.Group.Replicates(c.Config) {
 		return nil
 	}
