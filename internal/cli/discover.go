@@ -126,7 +126,7 @@ func (f *workloadFlags) profileAdvice(cmd *cobra.Command, found discover.Found) 
 	for _, location := range locations {
 		args = append(args, "--workload-from", location)
 	}
-	for _, name := range []string{"servers", "nats-config", "sync", "cipher", "server-version", "io-semaphore", "memory-limit"} {
+	for _, name := range []string{"servers", "nats-config", "sync", "cipher", "server-version", "io-semaphore", "memory-limit", "gomemlimit"} {
 		if flag := cmd.Flags().Lookup(name); flag.Changed {
 			args = append(args, "--"+name, flag.Value.String())
 		}

@@ -40,7 +40,7 @@ var helpSections = []helpSection{
 	{"Workload", slices.Concat([]string{"profile"}, groupFlagNames(), []string{"servers", "growth", "months", "workload-from"})},
 	{"Connection", loginFlagNames()},
 	{"Server", []string{
-		"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "nats-server",
+		"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "gomemlimit", "nats-server",
 	}},
 	{runSection, []string{"probe", "skip", "concurrency", "duration", "max-footprint"}},
 	{"Pass or fail", []string{"threshold", "fail-on", "history", "fail-on-regression", "fail-fast"}},

@@ -188,7 +188,7 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 // or hold a credential, which must not get into a manifest.
 var podFlags = append(groupFlagNames(),
 	"servers", "server-version", "sync", "cipher", "io-semaphore", "probe", "skip", "concurrency", "duration",
-	"threshold", "fail-fast", "memory-limit", "min-free", "label", "quiet", "verbose", "volume-type", "volume-size",
+	"threshold", "fail-fast", "memory-limit", "gomemlimit", "min-free", "label", "quiet", "verbose", "volume-type", "volume-size",
 	"instance-type")
 
 // jobStartupMargin is the time that a job gets for container startup and preflight, on top of the

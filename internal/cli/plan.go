@@ -7,12 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
-	"storebench/internal/engine/runner"
 	"storebench/internal/profiles"
 	"storebench/internal/report"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
-	"storebench/internal/text/units"
 )
 
 // planFlags are the flags of plan.
@@ -153,7 +151,6 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth 
 		return asUsage(err)
 	}
 	required.Server = f.extras.member
-	required.MemoryToRun = memoryToRun(check)
 	required.Assume(req.Assumptions...)
 	rateIsDiscovered := f.discovers() && !f.given("rate")
 	if rateIsDiscovered {
@@ -167,15 +164,4 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth 
 	result := required.Report()
 	result.Stamp = report.StampOfNow(toolInfo())
 	return f.out.conclude(cmd, result)
-}
-
-// memoryToRun returns the memory in which a check runs its workload, or 0 if the user has set no memory limit.
-func memoryToRun(check *engine.Prepared) units.Size {
-	server := check.Run.Workload.Server
-	name := check.Run.WorkloadStep().Name
-	i := slices.IndexFunc(check.Steps, func(s runner.ProbeStep) bool { return s.Name == name })
-	if server.Memory == 0 || server.MemoryAssumed || i < 0 {
-		return 0
-	}
-	return units.Size(check.Steps[i].Probe.Info().Memory)
 }

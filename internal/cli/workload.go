@@ -155,6 +155,7 @@ type workloadFlags struct {
 	sync       *workload.SyncInterval
 	semaphore  int
 	memory     units.Size
+	goMemLimit units.Size
 
 	draft bool // the workload is printed for editing, so it may lack its rates
 }
@@ -218,8 +219,11 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 		fmt.Sprintf("max_concurrent_io `SIZE`, %d to %d (default %d)",
 			upstream.MinConcurrentIO, upstream.MaxConcurrentIO, upstream.DefaultConcurrentIO))
 	addFlag(cmd, &f.memory, "memory-limit", storageSize, "memory available to nats-server, such as 8GiB"+
-		"\n, used to estimate cache hits (default: this machine's memory). If you set it, the check also fails "+
-		"when a replica needs more than `SIZE` to catch up")
+		"\n, used to estimate cache hits (default: this machine's memory). If you set it, the verdict also "+
+		"requires that a server can run and catch up in `SIZE`")
+	addFlag(cmd, &f.goMemLimit, "gomemlimit", storageSize, "the servers' GOMEMLIMIT `SIZE`, if you set one"+
+		"\n. A server needs less memory if that is at most 90% of --memory-limit")
+	markRare(cmd, "gomemlimit")
 	markRare(cmd, "creds")
 }
 
@@ -459,6 +463,7 @@ func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, c
 	s.Cipher = cmp.Or(f.cipher, s.Cipher)
 	s.Semaphore = cmp.Or(f.semaphore, s.Semaphore)
 	s.Memory = cmp.Or(f.memory, s.Memory)
+	s.GoMemLimit = cmp.Or(f.goMemLimit, s.GoMemLimit)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/probes"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
@@ -138,6 +139,9 @@ func (c *Prepared) addSteps(req Request) error {
 	if err != nil {
 		return err
 	}
+	if !req.Profile.Soak { // which has a failover in only some of its rounds
+		steps = joinFailover(steps)
+	}
 	scale := scaleFor(req, stepsWithinDuration(req, steps))
 	for _, s := range inRunningOrder(steps) {
 		step := scale.apply(s.ProbeStep)
@@ -187,6 +191,20 @@ func profileSteps(req Request) ([]profileStep, error) {
 		steps = append(steps, s)
 	}
 	return steps, nil
+}
+
+// joinFailover makes the failover a part of the workload's step if both will run, so that it uses the same emulator.
+func joinFailover(steps []profileStep) []profileStep {
+	selected := func(name string) int {
+		return slices.IndexFunc(steps, func(s profileStep) bool { return s.Name == name && s.selected })
+	}
+	steady, failover := selected("workload"), selected("failover")
+	if steady < 0 || failover < 0 {
+		return steps
+	}
+	steps[steady].Probe = &probes.Workload{Emulation: steps[failover].Probe.(*probes.Failover).Emulation, ThenFailover: true}
+	steps[steady].Setup += steps[failover].Setup + steps[failover].Duration
+	return slices.Delete(steps, failover, failover+1)
 }
 
 // inRunningOrder moves the saturations directly behind the workload, wherever the profile lists them. They then measure

@@ -30,6 +30,7 @@ func ResolveServer(s *workload.Server) (note string, err error) {
 		s.FixedSemaphore = !natsfs.HasMaxConcurrentIO(s.Version)
 		s.FsyncPerMessage = !natsfs.BatchesFsyncs(s.Version)
 		s.OverwritesFiles = natsfs.OverwritesFiles(s.Version)
+		s.ReusesWriteBuffers = natsfs.ReusesWriteBuffers(s.Version)
 		s.ErasesInPlace = natsfs.ErasesInPlace(s.Version)
 	}
 	switch {

@@ -71,11 +71,12 @@ var stepKinds = []stepKind{
 	{name: "write-full-state-stall", probe: stallProbe, full: rounds{3, 700 * ms, 0}},
 	{
 		name: "workload", probe: func(r Request) probes.Probe { return &probes.Workload{Emulation: emulationOf(r)} },
-		full: rounds{1, 40 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
+		full: rounds{1, 30 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
 		soak: rounds{60, 45 * time.Second, 0}, setup: emulationSetup,
 	},
 	{
-		name: "failover", probe: func(r Request) probes.Probe { return &probes.Failover{Emulation: emulationOf(r)} },
+		// Outside a soak, the step workload runs this one at its end; see joinFailover.
+		name: "failover", probe: failoverProbe,
 		full: rounds{1, time.Second, 0}, soak: rounds{6, time.Second, 0}, setup: emulationSetup,
 	},
 	{
@@ -203,6 +204,12 @@ func stallProbe(req Request) probes.Probe {
 
 func emulationOf(req Request) probes.Emulation {
 	return probes.Emulation{Workload: req.Profile.Workload.Clone(), BesideLiveData: req.AllowLive}
+}
+
+func failoverProbe(req Request) probes.Probe {
+	p := &probes.Failover{Emulation: emulationOf(req)}
+	p.CatchupVolumes = max(1, len(req.Volumes))
+	return p
 }
 
 func startupProbe(req Request) probes.Probe {

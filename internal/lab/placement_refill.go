@@ -40,7 +40,7 @@ func (e *placementExperiment) compareRefill(ctx context.Context, t trial, refill
 	if err != nil {
 		return observation{}, err
 	}
-	_, predicted := capacity.Refill(profile.Workload.At(workload.Scenario{State: workload.AllUp}), throughput)
+	predicted := capacity.RestartOn(profile.Workload.At(workload.Scenario{State: workload.AllUp}), 1e6, throughput).Replacement.Seconds
 	fmt.Fprintf(e.log, "%s: predicted %.1f s, on a volume that writes %.1f MB/s\n", refill.name, predicted, throughput/1e6)
 
 	c, err := e.startLoadedCluster(ctx, t, profile.Workload, inOneBatch)

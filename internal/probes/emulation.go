@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -23,13 +24,15 @@ type Emulation struct {
 	LimitedBy measure.Resource
 	// Duration is the length of a round. A longer round reaches more blocks. Fit sets it.
 	Duration time.Duration
-	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
-	// puts load; 0 means the maximum. Fit sets it.
+	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets,
+	// puts and a catch-up load; 0 means the maximum. Fit sets it.
 	SampleBytes int64
 	// CPUsSuffice reports that an earlier run has measured enough spare CPU time for the whole workload.
 	CPUsSuffice bool
 	// BesideLiveData limits the rate at which the streams are filled, and leaves out the bursts of I/O.
 	BesideLiveData bool
+	// CatchupVolumes is the number of volumes that run a catch-up together after their failover, or 0 for none.
+	CatchupVolumes int
 }
 
 // maxAssets limits the streams and consumers with files. So many take 40 s to create at 3,000 IOPS.
@@ -39,15 +42,18 @@ const maxAssets = 4000
 func (p Emulation) config() emulator.Config {
 	return emulator.Config{
 		Workload: p.Workload, Fraction: p.runningFraction(), Duration: p.Duration, SampleBytes: p.sampleBytes(),
-		BesideLiveData: p.BesideLiveData,
+		BesideLiveData: p.BesideLiveData, CatchupVolumes: p.CatchupVolumes,
 	}
 }
 
-// open starts a server in dir, and creates and fills its streams and consumers. It does not start the load.
+// emulatorDir returns the store directory of a round's emulator.
+func emulatorDir(env *Env) string { return filepath.Join(env.Dir, "workload") }
+
+// open starts a server, and creates and fills its streams and consumers. It does not start the load.
 // After an error, the caller has nothing to close.
-func (p Emulation) open(ctx context.Context, env *Env, dir string) (*emulator.Emulator, error) {
+func (p Emulation) open(ctx context.Context, env *Env) (*emulator.Emulator, error) {
 	key := natsfs.NewKey()
-	server, err := startServer(ctx, p.Workload.Server, dir, key)
+	server, err := startServer(ctx, p.Workload.Server, emulatorDir(env), key)
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}

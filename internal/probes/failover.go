@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
-	"storebench/internal/nats/natsfs"
 	"storebench/internal/probes/blocking"
 	"storebench/internal/probes/emulator"
 	"storebench/internal/profiles/metrics"
@@ -17,12 +15,15 @@ import (
 	"storebench/internal/upstream"
 )
 
-// Failover measures an election storm: after a peer has failed, all Raft groups write their votes at once.
-// Meanwhile, an emulation of the workload loads the volume. Without replicated streams there is no storm. Under
-// the same load, it then times a worst case of a healthy server: WriteFullState during a periodic sync.
+// Failover measures what the loss and the replacement of a peer do to a server, while an emulation of the workload loads
+// the volume. All its Raft groups write their votes at once, and it then sends its streams to the new server. Without
+// replicated streams there is neither. Last, it times a worst case of a healthy server: WriteFullState during a
+// periodic sync.
 //
-//	load ├────────────────────────────────────────────────────────────────────────────┤
-//	     ├── Env.Warmup + Env.Duration ──┼── storm ──┼── WriteFullState during sync ──┤
+//	load ├─────────────────────────────────────────────────────────────────────────────────────────┤
+//	     ├── Env.Warmup + Env.Duration ──┼── storm ──┼── catch-up ──┼── WriteFullState during sync ──┤
+//
+// A Workload can run these phases at its end instead, which saves a second emulation.
 type Failover struct{ Emulation }
 
 // maxStormGroups limits the Raft groups in an election storm. The time of a storm is proportional to their
@@ -34,27 +35,39 @@ const maxStormGroups = 8000
 const fullStateDuringSyncTimeout = workload.WritebackAge + grace
 
 // Info implements Probe.
-func (p *Failover) Info() Info {
+func (p *Failover) Info() Info { return p.addNeeds(p.addPhases(Info{})) }
+
+// addPhases returns the Info of a probe with the metrics and the needs of the phases added.
+func (p *Failover) addPhases(info Info) Info {
 	groups := p.stormGroups()
-	info := Info{
-		Metrics:    []metrics.Metric{metrics.WriteFullStateSync},
-		Footprint:  raftGroupFootprint(int64(groups)),
-		Overhead:   upstream.MinElectionTimeout + time.Duration(groups)*raftGroupSetupTime + fullStateDuringSyncTimeout,
-		ParallelIO: min(groups, p.Workload.Server.Semaphore),
-	}
+	info.Metrics = append(info.Metrics, metrics.WriteFullStateSync)
+	info.Footprint = info.Footprint.Plus(raftGroupFootprint(int64(groups)))
+	info.Overhead += upstream.MinElectionTimeout + time.Duration(groups)*raftGroupSetupTime + 2*fullStateDuringSyncTimeout
+	info.ParallelIO += min(groups, p.Workload.Server.Semaphore)
 	if groups > 0 {
 		info.Metrics = append(info.Metrics, metrics.Election)
 	}
-	return p.addNeeds(info)
+	if groups > 0 && p.CatchupVolumes > 0 {
+		info.Metrics = append(info.Metrics, metrics.ReplacementWait, metrics.ReplacementTime)
+	}
+	if p.config().HasCatchup() {
+		info.Metrics = append(info.Metrics, metrics.CatchupBlockLoad, metrics.CatchupBlockWrite)
+		info.Overhead += emulator.CatchupTimeout
+		info.ParallelIO += upstream.MaxConcurrentCatchups
+	}
+	return info
 }
 
-// Fit implements Fitter. The emulation gets the space that the storm leaves.
-func (p *Failover) Fit(limits Limits) string {
+// Fit implements Fitter.
+func (p *Failover) Fit(limits Limits) string { return p.Emulation.Fit(p.besideStorm(limits)) }
+
+// besideStorm returns the limits with the space that the storm leaves.
+func (p *Failover) besideStorm(limits Limits) Limits {
 	if limits.Volume > 0 {
 		stormBytes := raftGroupFootprint(int64(p.stormGroups())).Bytes
 		limits.Volume = max(1, limits.Volume-stormBytes) // 0 would mean no limit
 	}
-	return p.Emulation.Fit(limits)
+	return limits
 }
 
 // stormGroups returns the number of Raft groups in the part of the election storm that runs.
@@ -67,42 +80,65 @@ func (p *Failover) stormGroups() int {
 
 // Run implements Probe.
 func (p *Failover) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	// The storm's Raft groups are created before the load starts, and outside of the emulator's directory.
+	groupDirs, err := p.prepareStorm(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	e, err := p.open(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	env.awaitPeers(ctx)
+	e.StartLoad(ctx)
+	var rounds measure.Rounds
+	err = blocking.Sleep(ctx, env.Warmup+env.Duration)
+	if err == nil {
+		rounds, err = p.measurePhases(ctx, env, e, groupDirs)
+	}
+	return rounds, joinErrors(err, e.Err(), e.Close(ctx))
+}
+
+// prepareStorm creates the Raft groups of the storm, beside the emulator's directory, and returns their directories.
+func (p *Failover) prepareStorm(ctx context.Context, env *Env) ([]string, error) {
 	groupDirs, err := prepareRaftGroups(ctx, env.Dir, p.stormGroups())
 	if err != nil {
 		return nil, withVolumeError(ctx, env.Dir, err)
 	}
-	e, err := p.open(ctx, env, filepath.Join(env.Dir, "workload"))
-	if err != nil {
-		return nil, err
-	}
-	env.awaitPeers(ctx) // the storms then coincide, as after the loss of a server
-	e.StartLoad(ctx)
-	rounds, err := p.measureUnderLoad(ctx, env, e, groupDirs)
-	return rounds, joinErrors(err, e.Err(), e.Close(ctx))
+	return groupDirs, nil
 }
 
-// measureUnderLoad lets the load run for the time of a round, and then measures the storm and WriteFullState.
-// A phase that fails still returns its round, but is the last.
-func (p *Failover) measureUnderLoad(
-	ctx context.Context, env *Env, e *emulator.Emulator, groupDirs []string,
-) (measure.Rounds, error) {
-	if err := blocking.Sleep(ctx, env.Warmup+env.Duration); err != nil {
-		return nil, err
-	}
-	var rounds measure.Rounds
+// measurePhases returns a round for each phase, under the running load of e. A phase that fails still returns its
+// round, but is the last.
+func (p *Failover) measurePhases(ctx context.Context, env *Env, e *emulator.Emulator, groupDirs []string) (measure.Rounds, error) {
+	var phases []func() (measure.Round, error)
 	if hasStorm := len(groupDirs) > 0; hasStorm {
-		election, err := p.measureElection(ctx, env, e, groupDirs)
-		rounds = append(rounds, election)
+		phases = append(phases, func() (measure.Round, error) { return p.measureElection(ctx, env, e, groupDirs) })
+	}
+	if p.config().HasCatchup() {
+		phases = append(phases, func() (measure.Round, error) { return measureCatchup(ctx, env, e) })
+	}
+	phases = append(phases, func() (measure.Round, error) { return measureFullStateDuringSync(ctx, env, e) })
+
+	var rounds measure.Rounds
+	for _, phase := range phases {
+		env.awaitPeers(ctx) // the phases then coincide, as after the loss of a server
+		round, err := phase()
+		rounds = append(rounds, round)
 		if err != nil {
 			return rounds, err
 		}
 	}
-	fullState, err := measureFullStateDuringSync(ctx, env, e.BusiestStore())
-	if err == nil {
-		env.awaitPeers(ctx) // the load goes on while the other volumes measure
-	}
-	return append(rounds, fullState), err
+	env.awaitPeers(ctx) // the load goes on while the other volumes measure
+	return rounds, nil
+}
+
+// measureCatchup runs the catch-up of e. Its reads fill the queue of the volume, so the canary must not take the wait
+// behind them for a stall.
+func measureCatchup(ctx context.Context, env *Env, e *emulator.Emulator) (measure.Round, error) {
+	saturating := *env
+	saturating.Probe.NeedsCanary = false
+	saturating.Probe.MeasuresDemand = false
+	return e.RunCatchup(ctx, func() func() measure.SystemStats { return sampleEmulator(&saturating, e) })
 }
 
 // measureElection runs an election storm that shares the I/O semaphore with the emulator's load.
@@ -138,9 +174,15 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
 }
 
-// measureFullStateDuringSync times WriteFullState during the periodic sync of a store. On a server the two
+// measureFullStateDuringSync times WriteFullState during the periodic sync of the busiest stream. On a server the two
 // timers rarely coincide, but when they do, the stream is blocked for up to this latency.
-func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Store) (measure.Round, error) {
+func measureFullStateDuringSync(ctx context.Context, env *Env, e *emulator.Emulator) (measure.Round, error) {
+	filling, cancelFilling := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
+	defer cancelFilling()
+	store, err := e.DirtyBusiestStore(filling)
+	if err != nil {
+		return measure.NewRound(time.Now(), 0, measure.SystemStats{}), err
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
 	defer cancel()
 	writeFullState := func() error {
@@ -149,7 +191,7 @@ func measureFullStateDuringSync(ctx context.Context, env *Env, store *natsfs.Sto
 	}
 	sampler := env.StartSampler()
 	start := time.Now()
-	err := blocking.Await(ctx, func() error { return repeatDuring(store.SyncBlocks, writeFullState) })
+	err = blocking.Await(ctx, func() error { return repeatDuring(store.SyncBlocks, writeFullState) })
 	elapsed := time.Since(start)
 	latency := measure.Latency(metrics.WriteFullStateSync, singleOp(elapsed, err == nil))
 	return measure.NewRound(start, elapsed, sampler.Stop(), latency), err

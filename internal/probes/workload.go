@@ -16,7 +16,22 @@ import (
 // Workload runs a workload on the storage side of one server, and measures whether the volume keeps
 // up and how much I/O that takes. It does not predict publish ack latency, because it has no
 // followers.
-type Workload struct{ Emulation }
+type Workload struct {
+	Emulation
+	// ThenFailover adds the phases of a Failover, under the same load, unless the volume has not kept up.
+	ThenFailover bool
+}
+
+// failover returns the probe whose phases follow the steady load.
+func (p *Workload) failover() *Failover { return &Failover{p.Emulation} }
+
+// Fit implements Fitter.
+func (p *Workload) Fit(limits Limits) string {
+	if p.ThenFailover {
+		limits = p.failover().besideStorm(limits)
+	}
+	return p.Emulation.Fit(limits)
+}
 
 // Info implements Probe.
 func (p *Workload) Info() Info {
@@ -39,6 +54,9 @@ func (p *Workload) Info() Info {
 	if p.Workload.HasRandomReads() {
 		info.Metrics = append(info.Metrics, metrics.DemandRandomReads, metrics.BlockLoad, metrics.BlockLoadCached)
 		info.Overhead += blockLoadTimeout
+	}
+	if p.ThenFailover {
+		info = p.failover().addPhases(info)
 	}
 	return p.addNeeds(info)
 }
@@ -71,37 +89,58 @@ func (p *Workload) lightEnoughForLiveData() bool {
 		kvPrefillBytes <= maxCanaryQueueBytes
 }
 
-// Run implements Probe. It returns one round for the workload. If that has random reads, a round that times
-// the reading of cold blocks comes first.
-func (p *Workload) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
-	e, err := p.open(ctx, env, env.Dir)
+// Run implements Probe. It returns one round for the steady load. If that has random reads, a round that times
+// the reading of cold blocks comes first. The rounds of the failover come last.
+func (p *Workload) Run(ctx context.Context, env *Env) (_ measure.Rounds, err error) {
+	var groupDirs []string
+	if p.ThenFailover {
+		groupDirs, err = p.failover().prepareStorm(ctx, env)
+		if err != nil {
+			return nil, err
+		}
+	}
+	e, err := p.open(ctx, env)
 	if err != nil {
 		return nil, err
 	}
 	env.awaitPeers(ctx)
+	rounds, keptUp, err := p.measureSteadyLoad(ctx, env, e)
+	if p.ThenFailover && keptUp && err == nil && ctx.Err() == nil {
+		var phases measure.Rounds
+		phases, err = p.failover().measurePhases(ctx, env, e, groupDirs)
+		rounds = append(rounds, phases...)
+		err = joinErrors(err, e.Err())
+	}
+	e.StopLoad()
+	if err == nil && ctx.Err() == nil {
+		err = verifyOldBlocks(context.WithoutCancel(ctx), e) // it is short, and a stop would discard the round
+	}
+	return rounds, joinErrors(err, e.Close(ctx))
+}
+
+// measureSteadyLoad starts the load of e, and returns its rounds. keptUp is false if a backlog ended it early.
+func (p *Workload) measureSteadyLoad(ctx context.Context, env *Env, e *emulator.Emulator) (_ measure.Rounds, keptUp bool, _ error) {
 	blockLoads, err := p.prepareRandomReads(ctx, env, e)
 	if err != nil {
-		return nil, joinErrors(err, e.Close(ctx))
+		return nil, false, err
 	}
 	warningsToSkip := len(e.Server().Warnings()) // those of the setup
 	startSampler := func() func() measure.SystemStats { return sampleEmulator(env, e) }
 	fsyncs, err := newFsyncTimer(ctx, env)
 	if err != nil {
-		return nil, joinErrors(err, e.Close(ctx))
+		return nil, false, err
 	}
 	env.awaitPeers(ctx)
-	plannedEnd := time.Now().Add(env.Warmup + env.Duration)
-	rounds, err := e.RunRound(ctx, env.Warmup+env.Duration, env.Device, fsyncs, startSampler)
-	if env.Peers != nil && time.Now().Before(plannedEnd) {
+	duration := env.Warmup + env.Duration
+	rounds, err := e.RunRound(ctx, duration, env.Device, fsyncs, startSampler)
+	if len(rounds) > 0 {
+		rounds[0].Warnings = serverWarnings(e.Server(), warningsToSkip, emulatorDir(env))
+		keptUp = rounds[0].Elapsed >= duration.Seconds()
+	}
+	if env.Peers != nil && !keptUp {
 		env.Peers.Stop()
 	}
-	if len(rounds) > 0 {
-		rounds[0].Warnings = serverWarnings(e.Server(), warningsToSkip, env.Dir)
-	}
-	if err == nil && ctx.Err() == nil {
-		err = verifyOldBlocks(context.WithoutCancel(ctx), e) // it is short, and a stop would discard the round
-	}
-	return append(blockLoads, rounds...), joinErrors(err, e.Close(ctx))
+	return append(blockLoads, rounds...), keptUp, err
 }
 
 // newFsyncTimer prepares the fsyncs beside the load. The canary must not add to their cost.

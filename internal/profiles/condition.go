@@ -25,6 +25,8 @@ const (
 	WhenSmallBlocks Condition = "blocks=small"
 	WhenLargeBlocks Condition = "blocks=large" // a stream has blocks of 8 MiB, even if it is encrypted
 	WhenReplicated  Condition = "replicated"
+	// WhenStoredReplicas holds if there are replicated streams, and the size of each is known.
+	WhenStoredReplicas Condition = "stored-replicas"
 	// WhenSyncedReplicas holds if the acks of a replicated stream wait for fsyncs.
 	WhenSyncedReplicas Condition = "synced-replicas"
 	// WhenSerialFsyncs holds if a stream waits for one fsync at a time; see workload.Workload.SerialFsyncs.
@@ -42,6 +44,7 @@ var conditions = map[Condition]func(workload.Workload) bool{
 	WhenSmallBlocks:    func(w workload.Workload) bool { return !hasLargeBlocks(w) },
 	WhenLargeBlocks:    hasLargeBlocks,
 	WhenReplicated:     workload.Workload.Replicated,
+	WhenStoredReplicas: func(w workload.Workload) bool { return w.Replicated() && w.Catchup().SizeKnown },
 	WhenSyncedReplicas: hasSyncedReplicas,
 	WhenSerialFsyncs:   func(w workload.Workload) bool { return w.SerialFsyncs() > 0 },
 }

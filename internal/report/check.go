@@ -19,10 +19,15 @@ type checkBuilder struct {
 	Verdict evaluate.Verdict
 	// serverLoss is nil unless the run has tested the busiest server of a cluster.
 	serverLoss *capacity.ServerLoss
+	// recovery is that of the whole check, or nil.
+	recovery *capacity.Recovery
 }
 
-func newCheckBuilder(run *results.Run) checkBuilder {
-	return checkBuilder{run, evaluate.Run(run), capacity.ClusterOf(run)}
+func newCheckBuilder(run *results.Run) checkBuilder { return builderOf(run, evaluate.Run(run)) }
+
+// builderOf is newCheckBuilder for a run that has been evaluated.
+func builderOf(run *results.Run, v evaluate.Verdict) checkBuilder {
+	return checkBuilder{run, v, capacity.ClusterOf(run), capacity.RecoveryOf(run.Whole())}
 }
 
 // OfCheck evaluates a check.
@@ -68,6 +73,9 @@ func (r checkBuilder) pageWith(worst problem) page.Page {
 	p.Answer = append(p.Answer, worst.lines()...)
 	if r.Verdict.Status == results.Warn {
 		p.Answer.Add("Expect", r.describeExpectation())
+	}
+	if r.Verdict.Status == results.Pass { // any other answer needs the room for its problems
+		p.Answer.Add("Recovery", summarizeRecovery(r.recovery))
 	}
 	p.Answer = append(p.Answer, r.caveats()...)
 	p.Brief = worst.briefOthers()
@@ -177,6 +185,9 @@ func (r checkBuilder) describePromise() string {
 	if r.Verdict.AssumesSeparateBackends() {
 		text = "If each server has its own storage backend, " + uncapitalize(text)
 	}
+	if testedReplacement(r.Run) {
+		text += ", also while a server is replaced"
+	}
 	if r.Run.Workload.Replicated() {
 		text += fmt.Sprintf(". Streams fail over within %g s, and consumers within %g s",
 			promise.StreamFailover.Seconds(), promise.ConsumerFailover.Seconds())
@@ -212,6 +223,7 @@ func (r checkBuilder) detailParts() []page.Part {
 		r.problemParts(),
 		[]page.Part{
 			r.allChecksPart(),
+			recoveryPart(r.recovery, "this volume"),
 			r.serverLossPart(),
 			r.timelinePart(),
 			r.measurementsPart(),

@@ -22,6 +22,9 @@ func usualFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding)
 			return "find out what changed, and restore what the workload requires: " + describeShortages(short), ""
 		}
 	}
+	if f.Rule == evaluate.RuleMemory {
+		return memoryFix(run, f, problems), ""
+	}
 	if !evaluate.NeedsFasterVolume(run, f) {
 		return own, ""
 	}
@@ -39,16 +42,18 @@ func usualFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding)
 	return "use " + describeFasterVolume(run, f, volume), alternative
 }
 
-// fixedTogether returns the problems that one faster volume should remove along with f. A slow restart stands alone,
-// because it is usually cheaper to allow for it.
+// fixedTogether returns the problems that one faster volume should remove along with f.
 func fixedTogether(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) []evaluate.Finding {
-	joins := func(p evaluate.Finding) bool {
-		return p.IsFault() && evaluate.NeedsFasterVolume(run, p) && !p.AboutColdStart()
-	}
-	if !joins(f) || len(problems) == 0 {
+	if !joinsVolumeFix(run, f) || len(problems) == 0 {
 		return []evaluate.Finding{f}
 	}
-	return slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joins(p) })
+	return slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joinsVolumeFix(run, p) })
+}
+
+// joinsVolumeFix reports whether one faster volume should remove f along with other problems. A slow restart stands
+// alone, because it is usually cheaper to allow for it.
+func joinsVolumeFix(run *results.Run, f evaluate.Finding) bool {
+	return f.IsFault() && evaluate.NeedsFasterVolume(run, f) && !f.AboutColdStart()
 }
 
 // describeFigures returns the figures of a fix, and the thresholds that the volume must meet besides.

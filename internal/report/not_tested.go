@@ -8,6 +8,7 @@ import (
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
+	"storebench/internal/results/evaluate"
 )
 
 // notTested lists the risks that the run did not cover.
@@ -28,6 +29,7 @@ func (r checkBuilder) notTested() []string {
 	add(!r.Verdict.NoopSyncTested && !run.Volume.InMemory(), "whether fsync reaches the disk")
 	add(ranWorkload && !hasColdReaders(run.Workload), "lagging or replaying consumers")
 	add(ranWorkload && slices.ContainsFunc(run.Workload.Streams, lacksGets), "KV gets (use --get-rate)")
+	add(run.Workload.Replicated() && !testedReplacement(run), "the catch-up of a new server")
 	items = append(items, startupNotTested(run)...)
 	items = append(items, "power loss (see `storebench powercut --help`)")
 	items = append(items, fmt.Sprintf("burst credits, caches or noisy neighbors that show only after %s "+
@@ -39,6 +41,11 @@ func (r checkBuilder) notTested() []string {
 
 // hasStep reports whether run has a step that measures m.
 func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Name != "" }
+
+// testedReplacement reports whether run has measured how long clients wait while a server is replaced.
+func testedReplacement(run *results.Run) bool {
+	return evaluate.ValueOf(run, metrics.ReplacementWait) != nil
+}
 
 // ranTestCluster reports whether the step of the test cluster ran. A failure can end a run before it.
 func ranTestCluster(run *results.Run) bool {

@@ -26,7 +26,7 @@ type planBuilder struct {
 // ofPlan evaluates the check and the trials of a plan.
 func ofPlan(plan *results.Plan) Report {
 	verdict, limits := capacity.OfPlan(plan)
-	check := checkBuilder{&plan.Check, verdict, capacity.ClusterOf(&plan.Check)}
+	check := builderOf(&plan.Check, verdict)
 	r := planBuilder{check, plan, limits, capacity.ForecastOfPlan(plan, limits)}
 	p := r.page()
 	p.Title = "Capacity report"
@@ -83,7 +83,7 @@ func (r planBuilder) addAnswer(p *page.Page) {
 	assumed := sentenceLines("Assumes", r.assumedAtRecommended())
 	lines = append(lines, assumed...)
 	p.Brief = append(p.Brief, assumed...)
-	lines.Add("Lost server", describeServerLoss(r.serverLoss, "this volume"))
+	lines.Add("Lost server", describeServerLoss(r.serverLoss))
 	if r.Verdict.Status == results.Pass { // the check has only caveats, which come last
 		p.Answer = slices.Insert(p.Answer, 1, lines...)
 		p.Brief = slices.Concat(limit, p.Brief)

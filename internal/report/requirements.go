@@ -33,9 +33,6 @@ type Requirements struct {
 	Assumptions []string `json:"assumptions"`
 	Notes       []string `json:"notes"`
 
-	// MemoryToRun is the bytes that check needs to run the workload of one server, or 0.
-	MemoryToRun units.Size `json:"-"`
-
 	today  workload.Workload
 	growth results.Growth
 	given  capacity.GivenVolume
@@ -127,6 +124,7 @@ func (r Requirements) summary() Requirements {
 		restart.FailureThreshold = 0
 	}
 	omitRecovery(&r.Restart)
+	r.Recovery.AfterCrash = 0
 	r.Volumes = slices.Clone(r.Volumes)
 	for i := range r.Volumes {
 		omitRecovery(&r.Volumes[i].Restart)
@@ -273,7 +271,7 @@ func (r Requirements) parts() []page.Part {
 	serverLoss := serverLossPart(r.ServerLoss, r.growth)
 	serverLoss.Footnote = sentences(serverLoss.Footnote, r.describeRemovedRedundancy())
 	serverLoss.Lines.Add("Placement", describePlacement(r.ServerLoss))
-	serverLoss.Lines.Add("Lost server", sentences(describeServerLoss(r.ServerLoss, r.refilledVolume()), r.describeLostRedundancy()))
+	serverLoss.Lines.Add("Lost server", sentences(describeServerLoss(r.ServerLoss), r.describeLostRedundancy()))
 	serverLoss.Visibility = page.Verbose
 	input := page.Part{Title: "Workload and settings", Lines: workloadLines(r.today)}
 	input.Lines.Add("Server", r.describeSettings())
@@ -286,6 +284,7 @@ func (r Requirements) parts() []page.Part {
 			r.needsPart(),
 			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 			r.unsuitablePart(),
+			recoveryPart(&r.Recovery, r.recoveryVolume()),
 			r.restartPart(),
 			input,
 		))
@@ -319,7 +318,7 @@ func (r Requirements) addAnswer(p *page.Page) {
 // risks returns what a failure does to servers with the required volumes.
 func (r Requirements) risks() []string {
 	return unique([]string{
-		summarizeServerLoss(r.ServerLoss), r.describeSlowRecovery(), r.describeSlowWarmup(),
+		summarizeServerLoss(r.ServerLoss), summarizeRecovery(&r.Recovery), r.describeSlowRecovery(), r.describeSlowWarmup(),
 	})
 }
 

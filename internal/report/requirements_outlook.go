@@ -35,10 +35,10 @@ func (r Requirements) forecastVolume() string {
 	return "required volume"
 }
 
-// refilledVolume names the volume on which a replacement is refilled.
-func (r Requirements) refilledVolume() string {
+// recoveryVolume names the volume that Recovery is about.
+func (r Requirements) recoveryVolume() string {
 	if r.given.HasFixedRates() {
-		return "this volume"
+		return "this " + r.givenVolumeName()
 	}
 	return volumeName(r.restartVolumes()[0])
 }
@@ -191,13 +191,20 @@ func (r Requirements) describeRemovedRedundancy() string {
 		"to take a replica", r.ServerLoss.Servers)
 }
 
-// describeLowMemory warns of a memory limit that the streams may exceed, or returns "".
+// describeLowMemory warns of a memory limit that a server may exceed, or returns "".
 func (r Requirements) describeLowMemory() string {
-	if r.MemoryToRun <= r.Workload.Server.Memory {
+	server := r.Workload.Server
+	need := r.Recovery.Memory.Catchup
+	goMemLimit := units.Size(r.Recovery.Pod.GoMemLimit)
+	switch server.MemoryRisk(r.Recovery.Memory) {
+	case workload.MemorySuffices:
 		return ""
+	case workload.MemoryNeedsGoMemLimit:
+		return fmt.Sprintf("A server needs %s of memory without a suitable GOMEMLIMIT, and has %s. Set GOMEMLIMIT=%v, and add --gomemlimit.",
+			formatBytes(int64(need.WithoutGoMemLimit)), server.Memory.Human(), goMemLimit)
 	}
-	return fmt.Sprintf("A server may run out of its %s of memory, which no volume makes up for: "+
-		"a check needs about %s to run these streams.", r.Workload.Server.Memory.Human(), r.MemoryToRun.Human())
+	return fmt.Sprintf("A server's %s of memory is too little, which no volume makes up for. Give it %s and GOMEMLIMIT=%v.",
+		server.Memory.Human(), formatBytes(int64(need.WithGoMemLimit)), goMemLimit)
 }
 
 // describeElections returns how to do without the latency that elections need behind a small I/O semaphore, or "".

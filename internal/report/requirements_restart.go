@@ -26,7 +26,7 @@ func (r Requirements) restartFootnote() string {
 	if r.SizeKnown {
 		sentences = append(sentences,
 			"After a crash they are the worst case, in which no stream was idle and all are read in full.",
-			fmt.Sprintf("failureThreshold is for a startup probe every %d s, and allows twice that time "+
+			fmt.Sprintf("failureThreshold is for a startup probe every %d s, and allows twice the longest time "+
 				"(container.merge.startupProbe in the Helm chart, default %d).",
 				evaluate.ProbePeriodSeconds, evaluate.DefaultFailureThreshold))
 	} else {
@@ -44,6 +44,10 @@ func (r Requirements) hasWarmup() bool { return r.Restart.Warmup.Bytes >= 1 }
 func (r Requirements) restartPart() page.Part {
 	p := page.Part{Title: "Restart times", Footnote: r.restartFootnote(), KeepTogether: true}
 	p.Columns = []string{"volume type", "#clean", "#crash", "#failureThreshold"}
+	hasReplacement := r.Workload.Replicated() && r.Restart.Replacement.SizeKnown
+	if hasReplacement {
+		p.Columns = slices.Insert(p.Columns, 3, "#replaced")
+	}
 	if r.hasWarmup() {
 		p.Columns = append(p.Columns, "#warm-up")
 	}
@@ -59,6 +63,9 @@ func (r Requirements) restartPart() page.Part {
 		default:
 			row = append(row, "unknown", "unknown")
 		}
+		if hasReplacement {
+			row = slices.Insert(row, 3, units.FormatEstimate(v.Restart.Replacement.Seconds))
+		}
 		if r.hasWarmup() {
 			row = append(row, units.FormatEstimate(v.Restart.Warmup.MaxWait))
 		}
@@ -70,24 +77,23 @@ func (r Requirements) restartPart() page.Part {
 // maxProbedRecovery is the longest crash recovery, in seconds, for which the advice is to wait for it.
 const maxProbedRecovery = 6 * secondsPerHour
 
-// describeSlowRecovery states the crash recovery on the first volume, and what to do about it. It returns "" if the
-// default startup probe allows for it, or if the size of the store is unknown.
+// describeSlowRecovery states the crash recovery on the volume of Recovery, and what to do about it. It returns "" if the
+// default startup probe allows for every start, or if the size of the store is unknown.
 func (r Requirements) describeSlowRecovery() string {
-	v := r.restartVolumes()[0]
-	if !r.coversStore() || v.Restart.FailureThreshold == evaluate.DefaultFailureThreshold {
+	periods := r.Recovery.Pod.FailureThreshold
+	if !r.coversStore() || periods == evaluate.DefaultFailureThreshold {
 		return ""
 	}
-	allowed := float64(v.Restart.FailureThreshold * evaluate.ProbePeriodSeconds)
-	advice := "allow " + units.FormatEstimate(allowed) + " for it"
-	if v.Restart.CrashRecovery > maxProbedRecovery {
+	advice := "allow " + units.FormatEstimate(float64(periods*evaluate.ProbePeriodSeconds)) + " for a start"
+	if r.Recovery.AfterCrash > maxProbedRecovery {
 		advice = "store less on each server"
 	}
-	name := volumeName(v)
-	if r.given.Size > 0 && v.Name != "" { // the user's volume may be of the same type, but slower
+	name := r.recoveryVolume()
+	if r.given.Size > 0 && !r.given.HasFixedRates() && r.First().Name != "" { // the user's volume may be slower
 		name = "the recommended " + name
 	}
 	text := fmt.Sprintf("After a crash, a server takes up to %s to start on %s: %s.",
-		units.FormatEstimate(v.Restart.CrashRecovery), name, advice)
+		units.FormatEstimate(r.Recovery.AfterCrash), name, advice)
 	if !r.SizeKnown {
 		text += " The streams of unknown size add to this."
 	}

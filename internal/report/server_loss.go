@@ -49,13 +49,12 @@ func (r checkBuilder) serverLossPart() page.Part {
 	if r.serverLoss != nil && r.serverLoss.OneDown.Streams > tested {
 		earlierModel = "This run tested only " + units.Plural(tested, "stream") + ", so repeat it for the server in this table"
 	}
-	p.Footnote = sentences(p.Footnote, describePlacement(r.serverLoss), earlierModel, describeServerLoss(r.serverLoss, "this volume"))
+	p.Footnote = sentences(p.Footnote, describePlacement(r.serverLoss), earlierModel, describeServerLoss(r.serverLoss))
 	return p
 }
 
-// describeServerLoss returns what happens while a server is down, and how long its replacement takes on the named
-// volume. cluster may be nil.
-func describeServerLoss(cluster *capacity.ServerLoss, volume string) string {
+// describeServerLoss returns what happens while a server is down. cluster may be nil.
+func describeServerLoss(cluster *capacity.ServerLoss) string {
 	if cluster == nil {
 		return ""
 	}
@@ -64,11 +63,6 @@ func describeServerLoss(cluster *capacity.ServerLoss, volume string) string {
 		availability = "While one server is down, its streams with fewer than three replicas are unavailable (at most " +
 			units.Comma(int64(cluster.Unavailable)) + ")"
 	}
-	var refill string
-	if cluster.RefillSeconds > 0 {
-		refill = fmt.Sprintf("An empty replacement copies %s, which takes at least %s on %s",
-			formatSpace(units.Size(cluster.RefillBytes)), units.FormatEstimate(cluster.RefillSeconds), volume)
-	}
 	var removal string
 	if needsMoreAfterRemoval(cluster) {
 		removal = "If you remove the server instead, the others need " + describeAmounts(cluster.OneRemoved.Amounts)
@@ -76,7 +70,7 @@ func describeServerLoss(cluster *capacity.ServerLoss, volume string) string {
 			removal += ", which may exceed " + cluster.RemovalExceeds
 		}
 	}
-	return sentences(availability, refill, removal)
+	return sentences(availability, removal)
 }
 
 // needsMoreAfterRemoval reports whether the requirements fall short once a server is removed from the cluster.
@@ -90,17 +84,14 @@ func summarizeServerLoss(cluster *capacity.ServerLoss) string {
 	if cluster == nil {
 		return ""
 	}
-	var unavailable, refill, removal string
+	var unavailable, removal string
 	if cluster.Unavailable > 0 {
 		unavailable = "Losing a server stops up to " + units.Plural(cluster.Unavailable, "stream")
-	}
-	if cluster.RefillSeconds > 0 {
-		refill = "Refilling an empty server takes at least " + units.FormatEstimate(cluster.RefillSeconds)
 	}
 	if cluster.RemovalExceeds != "" && needsMoreAfterRemoval(cluster) {
 		removal = "Removing one may exceed " + cluster.RemovalExceeds
 	}
-	return sentences(unavailable, refill, removal)
+	return sentences(unavailable, removal)
 }
 
 // describeAmounts returns a text such as "3,000 IOPS, 125 MB/s and 10 GiB".

@@ -36,6 +36,8 @@ type summaryJSON struct {
 	Demand   *evaluate.MeasuredDemand `json:"demand"`
 	Capacity *capacity.LoadLimits     `json:"capacity,omitempty"`
 	Forecast *capacity.Forecast       `json:"forecast,omitempty"`
+	// Recovery is nil unless the run shows the capacity of a volume.
+	Recovery *capacity.Recovery `json:"recovery"`
 	// ServerLoss is set if the run has tested the busiest server of a cluster.
 	ServerLoss *capacity.ServerLoss `json:"server_loss,omitempty"`
 	Notes      []string             `json:"notes"`
@@ -103,6 +105,7 @@ func (r checkBuilder) summary() summaryJSON {
 		Workload:     run.Workload,
 		Headroom:     capacity.HeadroomOf(run, v),
 		Demand:       v.Demand,
+		Recovery:     r.recovery,
 		ServerLoss:   r.serverLoss,
 		Notes:        withAssumptions(r.assumed(), r.mainNotes()),
 		Thresholds:   thresholdsJSON(v),

@@ -14,7 +14,6 @@ import (
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
-	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 )
 
@@ -31,7 +30,7 @@ func newVolumesBuilder(check *results.Check) volumesBuilder {
 	volumes := evaluate.Volumes(check)
 	worst := evaluate.Worst(volumes)
 	r := volumesBuilder{
-		worst:    checkBuilder{worst.Run, worst.Verdict, capacity.ClusterOf(worst.Run)},
+		worst:    builderOf(worst.Run, worst.Verdict),
 		combined: evaluate.CombinedCapacities(check),
 	}
 	for _, v := range volumes {
@@ -98,6 +97,7 @@ func (r volumesBuilder) detailParts() (parts []page.Part) {
 		histograms = append(histograms, titledWith(v.Run.Name, v.histogramsPart())...)
 	}
 	parts = append(parts,
+		recoveryPart(r.worst.recovery, "these volumes"),
 		r.worst.serverLossPart(),
 		page.BulletList("What was not tested", r.notes(checkBuilder.notTested)...),
 		page.BulletList("More notes", r.notes(checkBuilder.otherNotes)...))

@@ -69,6 +69,9 @@ const (
 	ManyPendingAppends = 10_000 // paeWarnThreshold
 )
 
+// MaxConcurrentCatchups is the number of streams that a server copies from their leaders at the same time.
+const MaxConcurrentCatchups = 32 // maxConcurrentSyncRequests
+
 // The lengths in bytes of the two parts of a TermVoteFile. A vote is the ID of a peer.
 const (
 	TermLen   = 8 // termLen

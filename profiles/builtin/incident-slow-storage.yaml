@@ -3,13 +3,13 @@ name: incident-slow-storage
 description: >-
   Runs the workload of a real outage, in which WriteFullState took 66 s and a meta snapshot
   61 s: 4 encrypted streams with 43 consumers behind an I/O semaphore of 4. The message rate
-  and size are those of raft. About 70 s.
+  and size are those of raft. About 60 s.
 extends: raft
 workload:
   server:
     cipher: chacha
     max_concurrent_io: 4 # that server's default was 4 to 16, by its CPU count
-duration: 76s
+duration: 66s
 steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster, write-full-state-stall]
 thresholds:

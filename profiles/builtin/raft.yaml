@@ -1,10 +1,10 @@
 # The default profile.
 name: raft
-version: 15 # of all built-in profiles
+version: 16 # of all built-in profiles
 description: >-
-  Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 40 s, then a failover
-  under that load, a cold start and a real three-server cluster. It fails on what breaks
-  nats-server and warns where a healthy volume does better. About 70 s.
+  Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 30 s, then a failover
+  and a catch-up under that load, a cold start and a real three-server cluster. It fails on what
+  breaks nats-server and warns where a healthy volume does better. About 60 s.
 workload:
   streams:
     - count: 4
@@ -12,14 +12,14 @@ workload:
       size: 1KiB
       replicas: 3
       consumers: [{count: 43}]
-duration: 73s
+duration: 63s
 steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster]
 thresholds:
   # Exceeding these breaks nats-server.
   - fail: backlog < 250ms
     source: >-
-      A stall that drains does not count; a shortfall of 1% for 40 s does. With 2.9 ms fsyncs, a real server
+      A stall that drains does not count; a shortfall of about 1% for the whole round does. With 2.9 ms fsyncs, a real server
       stored 215 of 250 msg/s in one R1 stream with sync always.
   - fail: iops_share < 150%
     when: sync=default
@@ -35,6 +35,9 @@ thresholds:
     source: >-
       Real publishes timed out only where this model gives over 5 s: on volumes of at most 20 MB/s, and on 125 MB/s
       behind a long queue without writeback throttling.
+  - fail: replacement_wait < 5s
+    when: replicated
+    source: Clients time out after 5 s. See recovery.csv.
   - fail: io_stall.max < 2s
     source: >-
       In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns at 2 s (readLoopReport in
@@ -95,6 +98,9 @@ thresholds:
     source: >-
       A PASS promises acks within 2 s. On 125 MB/s, where this model gives at most 1.7 s, real streams acked within
       1.5 s at shares from 20% to 90%, except where an unthrottled control was slow too. KV puts took up to 2.2 s.
+  - warn: replacement_wait < 2s
+    when: replicated
+    source: A PASS promises acks within 2 s. See recovery.csv.
   - warn: get.max < 1s
     when: gets
     source: >-
@@ -129,6 +135,9 @@ thresholds:
     source: >-
       The server reads every block, and the startup probe of the NATS Helm chart waits for 15 minutes. This
       alone warns of a volume of 125 MB/s that stores over 113 GB.
+  - warn: replacement_time < 15m
+    when: stored-replicas
+    source: /healthz fails until a server has caught up, and the startup probe of the NATS Helm chart waits for 15 minutes.
   - warn: write_full_state_sync.max < 2s
     source: A PASS promises acks within 2 s.
   - warn: fsync.p99 < 10ms

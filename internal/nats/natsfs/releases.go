@@ -196,6 +196,10 @@ func OverwritesFiles(version string) bool {
 // ErasesInPlace reports whether an erase overwrites only its message. Since 2.11.7, it rewrites the whole block.
 func ErasesInPlace(version string) bool { return !atLeast(version, 11, 7) }
 
+// ReusesWriteBuffers reports whether a store writes each new block with the buffer of the one before. Since 2.12.0, it
+// keeps the buffer of a full block until that expires.
+func ReusesWriteBuffers(version string) bool { return !atLeast(version, 12, 0) }
+
 // TooOld reports whether version is older than 2.10, the oldest whose log format is supported.
 func TooOld(version string) bool { return ValidateVersion(version) == nil && !atLeast(version, 10, 0) }
 

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/results/measure"
 	"storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
+	"storebench/internal/upstream"
 )
 
 const (
@@ -75,6 +76,8 @@ type blockSample struct {
 	blockSampleSpec
 	emulator *Emulator
 	store    *natsfs.Store
+	messages workload.StreamGroup // only their size and compression apply
+	payloads *natsfs.PayloadPool
 	cached   chan sampleBlock // the blocks that are ready for a load from the page cache
 	cold     chan sampleBlock // the blocks that are ready for a load from the volume
 }
@@ -89,38 +92,40 @@ type sampleBlock struct {
 func (e *Emulator) openBlockSamples(ctx context.Context, filler *prefiller) error {
 	groups := e.groupsWithRandomReads()
 	return blocking.ForEach(ctx, len(groups), prefillConcurrency, func(i int) error {
-		return e.openBlockSample(ctx, filler, groups[i])
+		g := groups[i]
+		sample, err := e.openBlockSample(g.streams[0].Name, g.random.blocks, g.StreamGroup)
+		if err != nil {
+			return err
+		}
+		g.random.sample = sample // Emulator.Close closes it, also after an error
+		return sample.fill(ctx, filler)
 	})
 }
 
-// openBlockSample creates and fills the sample of g. Emulator.Close closes it, also after an error.
-func (e *Emulator) openBlockSample(ctx context.Context, filler *prefiller, g *emulatedGroup) error {
-	spec := g.random.blocks
-	cfg := natsfs.StoreConfig{
-		Name:             "sample-" + g.streams[0].Name,
+// openBlockSample creates an empty sample for messages like those of g.
+func (e *Emulator) openBlockSample(name string, spec blockSampleSpec, g workload.StreamGroup) (*blockSample, error) {
+	store, err := e.server.OpenStream(natsfs.StoreConfig{
+		Name:             "sample-" + name,
 		Subjects:         []string{">"},
-		BlockSize:        uint64(min(spec.blockBytes, e.workload.Server.BlockSize(g.StreamGroup))),
+		BlockSize:        uint64(min(spec.blockBytes, upstream.LargeBlock)),
 		Compression:      natsfs.Compression(g.Config.Compression),
 		Cipher:           natsfs.Cipher(e.workload.Server.Cipher),
 		Key:              e.key,
 		AsyncFlush:       true,
 		DropSubjectIndex: spec.rebuildsIndex,
-	}
-	store, err := e.server.OpenStream(cfg)
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	g.random.sample = &blockSample{
+	return &blockSample{
 		blockSampleSpec: spec,
 		emulator:        e,
 		store:           store,
+		messages:        g,
+		payloads:        natsfs.NewPayloadPool(int64(g.Size)),
 		cached:          make(chan sampleBlock, spec.cachedBlocks),
 		cold:            make(chan sampleBlock, spec.coldBlocks),
-	}
-	if err := g.random.sample.fill(ctx, filler, g); err != nil {
-		return fmt.Errorf("fill the sample of old blocks: %w", err)
-	}
-	return nil
+	}, nil
 }
 
 // maxSampleFillTime ends the fill of a sample early on a slow volume, which reads few blocks in a round
@@ -128,10 +133,10 @@ func (e *Emulator) openBlockSample(ctx context.Context, filler *prefiller, g *em
 const maxSampleFillTime = 10 * time.Second
 
 // fill writes and queues the cached blocks, and then the cold blocks.
-func (s *blockSample) fill(ctx context.Context, filler *prefiller, g *emulatedGroup) error {
+func (s *blockSample) fill(ctx context.Context, filler *prefiller) error {
 	deadline := time.Now().Add(maxSampleFillTime)
 	// A block is complete only once the next block has begun, so the store is always one message ahead.
-	if err := s.appendMessages(g, 1); err != nil {
+	if err := s.appendMessages(1); err != nil {
 		return err
 	}
 	for i := range s.cachedBlocks + s.coldBlocks {
@@ -141,9 +146,9 @@ func (s *blockSample) fill(ctx context.Context, filler *prefiller, g *emulatedGr
 		if err := filler.pace(ctx, s.blockBytes); err != nil {
 			return err
 		}
-		block, err := s.writeBlock(g, i)
+		block, err := s.writeBlock(i)
 		if err != nil {
-			return err
+			return fmt.Errorf("fill a sample of old blocks: %w", err)
 		}
 		queue := s.cold
 		if i < s.cachedBlocks {
@@ -160,9 +165,9 @@ func (s *blockSample) fill(ctx context.Context, filler *prefiller, g *emulatedGr
 
 // writeBlock completes and syncs block i, counted from 0, which already has its first message. It also writes
 // the first message of the next block.
-func (s *blockSample) writeBlock(g *emulatedGroup, i int64) (sampleBlock, error) {
+func (s *blockSample) writeBlock(i int64) (sampleBlock, error) {
 	firstSeq := s.store.State().LastSeq
-	appendErr := s.appendMessages(g, s.messagesPerBlock)
+	appendErr := s.appendMessages(s.messagesPerBlock)
 	syncErr := s.store.SyncBlocks()
 	if err := cmp.Or(appendErr, syncErr); err != nil {
 		return sampleBlock{}, err
@@ -175,16 +180,16 @@ func (s *blockSample) writeBlock(g *emulatedGroup, i int64) (sampleBlock, error)
 	return sampleBlock{path: paths[i], firstSeq: firstSeq}, nil
 }
 
-// appendMessages stores count messages, with subjects that pad them to exactly the RecordSize of g. The
+// appendMessages stores count messages, with subjects that pad them to exactly their RecordSize. The
 // subjects are all the same, unless each load is to rebuild an index of keys.
-func (s *blockSample) appendMessages(g *emulatedGroup, count int64) error {
-	subjectLength := int(g.RecordSize() - natsfs.RecordBytes("", int64(g.Size)))
+func (s *blockSample) appendMessages(count int64) error {
+	subjectLength := int(s.messages.RecordSize() - natsfs.RecordBytes("", int64(s.messages.Size)))
 	subject := fmt.Sprintf("%0*d", subjectLength, 0)
 	for n := range count {
 		if s.rebuildsIndex {
 			subject = fmt.Sprintf("%0*d", subjectLength, n)
 		}
-		if _, err := g.payloads.StoreMsg(s.store, subject); err != nil {
+		if _, err := s.payloads.StoreMsg(s.store, subject); err != nil {
 			return err
 		}
 	}
@@ -195,10 +200,16 @@ func (s *blockSample) appendMessages(g *emulatedGroup, count int64) error {
 // first evicts the block from the page cache, and returns what remains cached.
 func (s *blockSample) release(block sampleBlock, queue chan sampleBlock) (*measure.Cache, error) {
 	defer func() { queue <- block }()
-	s.store.UnloadBlock(block.firstSeq)
-	if queue != s.cold {
-		return &measure.Cache{}, nil
+	if queue == s.cold {
+		return s.evict(block)
 	}
+	s.store.UnloadBlock(block.firstSeq)
+	return &measure.Cache{}, nil
+}
+
+// evict removes a block from the heap and from the page cache, and returns what remains cached.
+func (s *blockSample) evict(block sampleBlock) (*measure.Cache, error) {
+	s.store.UnloadBlock(block.firstSeq)
 	return volume.EvictFiles(block.path)
 }
 

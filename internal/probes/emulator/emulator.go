@@ -12,6 +12,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,11 +33,13 @@ type Config struct {
 	Fraction float64
 	// Duration is the planned length of a round. A longer round reaches more blocks.
 	Duration time.Duration
-	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets and
-	// puts load. It is from MinSampleBytes to MaxSampleBytes.
+	// SampleBytes limits the values with which KV buckets are filled, and also the old blocks that gets,
+	// puts and a catch-up load. It is from MinSampleBytes to MaxSampleBytes.
 	SampleBytes int64
 	// BesideLiveData leaves out the bursts of writeback and of cache misses, which saturate the volume.
 	BesideLiveData bool
+	// CatchupVolumes is the number of volumes that run a catch-up together, or 0 to prepare none.
+	CatchupVolumes int
 }
 
 // Emulator runs a Config. A message takes this path through it:
@@ -57,8 +60,10 @@ type Emulator struct {
 	key      natsfs.Key
 	server   *natsfs.Server
 	groups   []*emulatedGroup
-	streams  []*emulatedStream // of all groups
-	cache    *measure.Cache    // of the blocks that must be cold at the start; nil if there are none
+	streams  []*emulatedStream       // of all groups
+	cache    *measure.Cache          // of the blocks that must be cold at the start; nil if there are none
+	sent     *blockSample            // the old blocks of a catch-up; nil if there is none
+	catchup  atomic.Pointer[catchup] // nil unless one is running
 
 	start    time.Time     // of the load
 	started  chan struct{} // closed once start is set
@@ -127,6 +132,9 @@ func (e *Emulator) CreateAssets(ctx context.Context, maxThroughput float64) erro
 	if err := e.openBlockSamples(ctx, filler); err != nil {
 		return err
 	}
+	if err := e.openCatchupSample(ctx, filler); err != nil {
+		return err
+	}
 	if err := e.fillOldMessages(ctx, filler); err != nil {
 		return err
 	}
@@ -156,11 +164,8 @@ func (e *Emulator) busiestStream() *emulatedStream {
 	return slices.MaxFunc(e.streams, func(a, b *emulatedStream) int { return cmp.Compare(byteRate(a), byteRate(b)) })
 }
 
-// BusiestStore returns the store of the busiest stream.
-func (e *Emulator) BusiestStore() *natsfs.Store { return e.busiestStream().store }
-
 // StartLoad starts the publishes and gets at the workload's rates, and the writeback of the blocks. They run
-// until stopLoad is called or ctx is done.
+// until StopLoad or Close is called, or ctx is done.
 func (e *Emulator) StartLoad(ctx context.Context) {
 	ctx, e.stopLoad = context.WithCancel(ctx)
 	stopCounter := e.counter.Start()
@@ -177,6 +182,9 @@ func (e *Emulator) StartLoad(ctx context.Context) {
 	}
 	go func() { e.failOn(writeback.Run(ctx, e.writebackStores())) }()
 }
+
+// StopLoad ends the load, without waiting for the messages that are due.
+func (e *Emulator) StopLoad() { e.stopLoad() }
 
 // writebackStores returns the stores whose blocks age while the load runs: each stream that is written to or
 // must stay cold, with its own Raft log and those of its consumers.
@@ -284,6 +292,9 @@ func (e *Emulator) abandonStores() error {
 		if g.random.sample != nil {
 			abandoning.Go(g.random.sample.store.Abandon)
 		}
+	}
+	if e.sent != nil {
+		abandoning.Go(e.sent.store.Abandon)
 	}
 	return abandoning.Wait()
 }

@@ -152,6 +152,7 @@ func (p *prefiller) evictColdBlocks(dir string) error {
 // fillNew stores the messages that are not written back at the start, and loads the oldest and the newest
 // block, which a running server has in memory.
 func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
+	s.lastSynced.Store(s.store.State().LastSeq)
 	noSync := func() error { return nil }
 	if err := s.fillInChunks(ctx, filler, s.store, s.steady.Dirty, noSync); err != nil {
 		return err
@@ -168,6 +169,14 @@ func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
 	_, oldestErr := s.store.LoadMsg(state.FirstSeq)
 	_, newestErr := s.store.LoadMsg(state.LastSeq)
 	return cmp.Or(oldestErr, newestErr)
+}
+
+// DirtyBusiestStore returns the store of the busiest stream, with as much unsynced data as it has just before a periodic
+// sync. If a round has synced it recently, it first appends the difference.
+func (e *Emulator) DirtyBusiestStore(ctx context.Context) (*natsfs.Store, error) {
+	s := e.busiestStream()
+	unsynced := int64(s.store.State().LastSeq - s.lastSynced.Load())
+	return s.store, blocking.Await(ctx, func() error { return s.appendMessages(ctx, s.store, s.steady.Dirty-unsynced) })
 }
 
 // fillInChunks appends count messages to store, and calls afterChunk after each prefillChunk. At the filler's

@@ -39,12 +39,14 @@ type workloadRound struct {
 type StartSampler func() (stop func() measure.SystemStats)
 
 // RunRound runs the load for a duration, or until watchBacklog ends it, and returns the measurements. It returns
-// them with an error too, unless ctx is done. device is the volume's name in /proc/diskstats, if known.
+// them with an error too, unless ctx is done. device is the volume's name in /proc/diskstats, if known. The load goes on
+// after the round.
 func (e *Emulator) RunRound(
 	ctx context.Context, duration time.Duration, device string, fsyncs *FsyncTimer, startSampler StartSampler,
 ) (measure.Rounds, error) {
-	// The load outlasts ctx until this function returns, so that the messages which are due can still be stored.
-	loadCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	// The load outlasts ctx, so that the messages which are due can still be stored.
+	loadCtx := context.WithoutCancel(ctx)
+	roundCtx, cancel := context.WithCancel(loadCtx)
 	defer cancel()
 	w := &workloadRound{Emulator: e, fraction: e.config.Fraction, duration: duration, fsyncs: fsyncs}
 	stopSampler := startSampler()
@@ -52,9 +54,9 @@ func (e *Emulator) RunRound(
 
 	w.scheduleCacheMissBurst()
 	w.StartLoad(loadCtx)
-	w.startTimers(loadCtx)
-	stopFsyncs := fsyncs.start(loadCtx, duration+blocking.SyncGrace)
-	go func() { w.failOn(w.writeBackAll(loadCtx)) }()
+	w.startTimers(roundCtx)
+	stopFsyncs := fsyncs.start(roundCtx, duration+blocking.SyncGrace)
+	go func() { w.failOn(w.writeBackAll(roundCtx)) }()
 	err := w.watchBacklog(ctx, meter)
 
 	end := time.Now()

@@ -285,6 +285,7 @@ func (p Config) CloseTimeout() time.Duration {
 func (p Config) Footprint() Footprint {
 	total := emulationFootprint(p.ScaledWorkload(), p.horizon())
 	total = total.plus(Footprint{Bytes: timedFsyncFileBytes, Files: 1})
+	total = total.plus(p.catchupSpec().footprint())
 	for _, spec := range p.randomReadSpecs() {
 		total = total.plus(spec.blocks.footprint())
 	}
@@ -296,7 +297,7 @@ func (p Config) Footprint() Footprint {
 // loaded.
 func (p Config) Memory() int64 {
 	w := p.ScaledWorkload()
-	bytes := emulationMemory(w, p.horizon())
+	bytes := emulationMemory(w, p.horizon()) + p.catchupSpec().memory()
 	for i, spec := range p.randomReadSpecs() {
 		cached := spec.blocks.cachedBlocks * spec.blocks.blockBytes
 		// Each stream loads one block at a time.

@@ -34,8 +34,9 @@ type emulatedStream struct {
 
 	blockSize     int64
 	steady        workload.SteadyState
-	lastPrefilled uint64     // the last sequence before the load
-	dueErases     []streamOp // of the batch that is being stored; only applyPublish uses it
+	lastPrefilled uint64        // the last sequence before the load
+	lastSynced    atomic.Uint64 // the last sequence that a sync has written
+	dueErases     []streamOp    // of the batch that is being stored; only applyPublish uses it
 
 	mu sync.Mutex
 	// awaitedAcks has, by sequence, the number of consumers that have yet to acknowledge a message. It is
@@ -294,6 +295,7 @@ func (s *emulatedStream) applyPublish(op streamOp) error {
 	now := time.Now()
 	latency := now.Sub(op.due)
 	s.group.storeLatency.record(s.Position, now.Sub(s.start), latency)
+	s.catchup.Load().recordWrite(s.Index, now, latency)
 	s.counter.Add(s.Index, latency)
 	s.stored.Add(1)
 

@@ -35,6 +35,7 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 		w.startStoreTimers(ctx, s.store, turn, turns, func(latency time.Duration) {
 			w.syncLatency.record(0, time.Since(w.start), latency)
 			if s == busiest {
+				s.lastSynced.Store(s.store.State().LastSeq)
 				w.busiestSynced.Store(true)
 			}
 		})

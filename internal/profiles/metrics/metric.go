@@ -95,7 +95,15 @@ const (
 	ClientDelay     Metric = "client_delay"
 )
 
-// A catch-up.
+// The replacement of a server, which the workload's emulator runs.
+const (
+	ReplacementWait   Metric = "replacement_wait"
+	ReplacementTime   Metric = "replacement_time"
+	CatchupBlockLoad  Metric = "catchup_block_load"
+	CatchupBlockWrite Metric = "catchup_block_write"
+)
+
+// A catch-up of real servers.
 const (
 	CatchupTime       Metric = "catchup_time"
 	CatchupMemory     Metric = "catchup_memory"
@@ -203,6 +211,10 @@ var definitions = []Definition{
 	{PublishRate, "max publish rate", units.PerSecond, 0, "msg/s of publishers that wait for each ack, with sync always"},
 	{Election, "Raft election", units.Seconds, Histogram | Batch | Elapsed,
 		"for each Raft group, from the start of the failover until its vote is durable"},
+	{ReplacementWait, "wait during a replacement", units.Seconds, Derived | Elapsed,
+		"the longest wait of a publish while a leader sends its streams to an empty server: modeled, or as measured if that is longer"},
+	{ReplacementTime, "replacement of a server", units.Seconds, Derived | Elapsed,
+		"the modeled time in which an empty server copies its streams; needs the size of the store"},
 	{Startup, "start-up after a clean stop", units.Seconds, Elapsed,
 		"opening full streams, their consumers and Raft groups with a cold page cache, and reading the duplicate window"},
 	{CrashRecovery, "start-up after a crash", units.Seconds, Elapsed,
@@ -263,6 +275,9 @@ var definitions = []Definition{
 	{StartupCached, "clean start-up, cached", units.Seconds, Elapsed, "startup with a warm page cache"},
 	{CrashRecoveryCached, "start-up after a crash, cached", units.Seconds, Elapsed, "the same for crash_recovery"},
 
+	{CatchupBlockLoad, "block load during a catch-up", units.Seconds, Histogram | Batch,
+		"reading an old block, while the workload runs and all streams that a leader sends at once do the same"},
+	{CatchupBlockWrite, "block write during a catch-up", units.Seconds, Histogram | Batch, "block_write during those reads"},
 	{PeriodicSync, "periodic sync of a stream", units.Seconds, Histogram | Batch, "syncing the blocks of one stream"},
 	{StateSize, "state file size", units.Bytes, 0, "of the largest index.db"},
 	{LastChecksumDisk, "lastChecksum disk time", units.Seconds, Histogram | Isolated, "cold minus warm latency"},

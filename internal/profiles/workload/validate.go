@@ -122,6 +122,8 @@ func (v *Validator) checkServer(s Server) {
 	v.Require(s.MaxHAAssets >= 0, "server.max_ha_assets", "must not be negative")
 	v.Require(s.Memory == 0 || s.Memory >= minMemory, "server.memory_limit",
 		"a memory limit of %s is too small: the value needs a unit, as in 4GiB", s.Memory)
+	v.Require(s.GoMemLimit == 0 || s.GoMemLimit >= minMemory, "server.gomemlimit",
+		"a GOMEMLIMIT of %s is too small: the value needs a unit, as in 3GiB", s.GoMemLimit)
 }
 
 // checkCluster records an error if the streams of w cannot be placed on its servers.

@@ -112,6 +112,8 @@ type Server struct {
 	// is replaced by the memory of the machine or container, and MemoryAssumed is set.
 	Memory        units.Size `yaml:"memory_limit,omitempty" json:"memory_limit,omitempty"`
 	MemoryAssumed bool       `yaml:"-" json:"memory_assumed,omitempty"`
+	// GoMemLimit is the server's GOMEMLIMIT, or 0 if that is not set.
+	GoMemLimit units.Size `yaml:"gomemlimit,omitempty" json:"gomemlimit,omitempty"`
 	// MaxFileStore is max_file_store, or 0 for the default, which follows the size of the volume.
 	MaxFileStore units.Size `yaml:"max_file_store,omitempty" json:"max_file_store,omitempty"`
 	// MaxFileStoreReported is set if a running server reported MaxFileStore. It may then be that server's default, which
@@ -138,6 +140,8 @@ type Server struct {
 	OverwritesFiles bool `yaml:"-" json:"overwrites_files,omitempty"`
 	// ErasesInPlace reports that an erase overwrites only its message, instead of rewriting the block.
 	ErasesInPlace bool `yaml:"-" json:"erases_in_place,omitempty"`
+	// ReusesWriteBuffers reports that a store writes each new block with the buffer of the one before.
+	ReusesWriteBuffers bool `yaml:"-" json:"reuses_write_buffers,omitempty"`
 	// FixedSemaphore reports that the server lacks the setting max_concurrent_io.
 	FixedSemaphore bool `yaml:"-" json:"fixed_semaphore,omitempty"`
 }

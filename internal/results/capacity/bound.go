@@ -23,6 +23,7 @@ func LoadToCheck(w workload.Workload, thresholds []profiles.Threshold) workload.
 		restart := s.restartOn(volume.IOPS, volume.Throughput)
 		needs := []float64{
 			r.Memory, restart.Startup, restart.CrashRecovery, restart.Warmup.MaxWait, oneIf(load.HasUnboundedStream()),
+			restart.Replacement.Seconds,
 		}
 		for _, p := range allPurposes {
 			needs = append(needs, r.IOPS.Of(p), r.Throughput.Of(p), inverse(r.FsyncLatency.Of(p)))

@@ -99,6 +99,7 @@ func (fix Fix) removes(f evaluate.Finding) bool {
 	case metrics.StreamUtilization:
 		return fix.MedianFsync > 0
 	case metrics.IOPSUtilization, metrics.ThroughputUtilization, metrics.WritebackWait, metrics.WarmupWait,
+		metrics.ReplacementWait, metrics.ReplacementTime,
 		metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput:
 		return raisesRates
 	}

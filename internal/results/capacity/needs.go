@@ -38,24 +38,26 @@ type Purpose string
 
 // The purposes. The JSON of the requirements has their values.
 const (
-	ForSteadyLoad     Purpose = "steady_load"
-	ForPublishRate    Purpose = "publish_rate" // the higher rate that check requires with sync always
-	ForElection       Purpose = "election"
-	ForFsync          Purpose = "fsync"
-	ForSerialFsyncs   Purpose = "serial_fsyncs" // of one stream, which share no journal commit
-	ForThroughput     Purpose = "throughput"    // the operations that the required throughput takes
-	ForStartup        Purpose = "startup"
-	ForCrashRecovery  Purpose = "crash_recovery"
-	ForBlockLoad      Purpose = "block_load"    // of a cold block, for which publishes wait
-	ForRandomReads    Purpose = "random_reads"  // of one stream, which loads one block at a time
-	ForCacheMissBurst Purpose = "miss_burst"    // of the gets of one stream, for which publishes wait
-	ForWriteback      Purpose = "writeback"     // of all streams at once
-	ForPeriodicSync   Purpose = "periodic_sync" // of the busiest stream, which can block it
-	ForBacklog        Purpose = "backlog"       // of queues whose consumers fall behind
-	ForThreshold      Purpose = "threshold"     // on the IOPS, the throughput or the latency itself
-	ForWarmup         Purpose = "warmup"
-	ForStore          Purpose = "store"
-	ForReservation    Purpose = "reservation" // of max_bytes, where that exceeds the store
+	ForSteadyLoad      Purpose = "steady_load"
+	ForPublishRate     Purpose = "publish_rate" // the higher rate that check requires with sync always
+	ForElection        Purpose = "election"
+	ForFsync           Purpose = "fsync"
+	ForSerialFsyncs    Purpose = "serial_fsyncs" // of one stream, which share no journal commit
+	ForThroughput      Purpose = "throughput"    // the operations that the required throughput takes
+	ForStartup         Purpose = "startup"
+	ForCrashRecovery   Purpose = "crash_recovery"
+	ForReplacement     Purpose = "replacement" // the reads of a leader, for which publishes wait
+	ForReplacementTime Purpose = "replacement_time"
+	ForBlockLoad       Purpose = "block_load"    // of a cold block, for which publishes wait
+	ForRandomReads     Purpose = "random_reads"  // of one stream, which loads one block at a time
+	ForCacheMissBurst  Purpose = "miss_burst"    // of the gets of one stream, for which publishes wait
+	ForWriteback       Purpose = "writeback"     // of all streams at once
+	ForPeriodicSync    Purpose = "periodic_sync" // of the busiest stream, which can block it
+	ForBacklog         Purpose = "backlog"       // of queues whose consumers fall behind
+	ForThreshold       Purpose = "threshold"     // on the IOPS, the throughput or the latency itself
+	ForWarmup          Purpose = "warmup"
+	ForStore           Purpose = "store"
+	ForReservation     Purpose = "reservation" // of max_bytes, where that exceeds the store
 )
 
 // purposeEntry is everything about a purpose, except how its amount is computed.
@@ -140,6 +142,17 @@ var purposes = map[Purpose]purposeEntry{
 			return fmt.Sprintf("Linux writes the messages in bursts of up to %s MB. Publishers wait for a burst, "+
 				"so it must finish %s", megabytes(n.Workload.WritebackBurst().Limited), n.within())
 		},
+	},
+	ForReplacement: {
+		name: "replacement", lasts: true,
+		reason: func(n DecidingNeed) string {
+			return fmt.Sprintf("the steady load takes %s. When a server is replaced, a leader reads old blocks of %s at once, "+
+				"and the rest lets a publish get through %s", n.demand(), units.Plural(n.Workload.Catchup().Streams, "stream"), n.within())
+		},
+	},
+	ForReplacementTime: {
+		name: "time of a replacement", lasts: true, tolerated: warningsAndFailures,
+		reason: func(n DecidingNeed) string { return "a new server must copy its streams " + n.within() },
 	},
 	ForPeriodicSync: {
 		name: "periodic sync", tolerated: warnings,
@@ -241,11 +254,15 @@ func (s serverSizing) iopsNeeds() []Need {
 // throughputNeeds returns the bytes per second that a running server needs.
 func (s serverSizing) throughputNeeds() []Need {
 	load := s.demand.Throughput()
+	catchup := s.workload.Catchup()
+	toCopy := func(seconds float64) float64 { return rateToFinish(load, catchup.ThroughputFor(seconds))(1) }
 	return []Need{
 		s.utilizationNeed(load, metrics.ThroughputUtilization),
 		s.randomReadsNeed(load),
 		s.cacheMissBurstNeed(load),
 		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
+		s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), rateToFinish(load, catchup.WaitBytes())),
+		s.thresholdNeed(ForReplacementTime, load, string(metrics.ReplacementTime), toCopy),
 		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
 		s.backlogNeed(load),
 		s.minRateNeed(metrics.WriteThroughput, metrics.ReadThroughput),

@@ -36,14 +36,16 @@ type Outlook struct {
 	Workload workload.Workload `json:"workload"`
 	Demand   workload.Demand   `json:"demand"`
 	Recommendation
+	// Recovery is on the given volume if its type and size fix its rates, and otherwise on the Recommendation's First.
+	Recovery Recovery `json:"recovery"`
 	// ServerLoss is set if the streams are spread over several servers.
 	ServerLoss *ServerLoss `json:"server_loss,omitempty"`
 	// Forecast is set if the load grows, if the user has given a volume, or if a limit is exceeded. It is about the given
 	// volume, or else about the Recommendation's First.
 	Forecast *Forecast `json:"forecast,omitempty"`
 
-	// Warns reports that something runs out within the period, or that streams without limits fill a storage limit. Unlike
-	// Status, it says so even if something else is unknown.
+	// Warns reports that something runs out within the period, that streams without limits fill a storage limit, or that
+	// the memory may be too small. Unlike Status, it says so even if something else is unknown.
 	Warns bool `json:"-"`
 	// Unjudged reports that the given volume may be short of Forecast.Unknown, may exceed an Unmodeled threshold, or
 	// may not suffice for a server that was not read.
@@ -69,12 +71,13 @@ func NewOutlook(r Request) (Outlook, error) {
 	o.TooManyAssets = tooManyAssets(load)
 	o.addForecast(r)
 	if r.Workload.Cluster != nil {
-		throughput := recommendation.First().supply.amounts().Throughput
-		if r.Volume.HasFixedRates() {
-			throughput = o.Forecast.Volume.Throughput
-		}
-		o.ServerLoss = NewServerLoss(r.Workload, r.Growth.Factor(), r.Thresholds, throughput)
+		o.ServerLoss = NewServerLoss(r.Workload, r.Growth.Factor(), r.Thresholds)
 	}
+	volume := recommendation.First().supply
+	if r.Volume.HasFixedRates() {
+		volume = r.Volume.Supply()
+	}
+	o.Recovery = newSizing(load, r.Thresholds).recoveryOn(*volume.Limits)
 	o.decide(r.Volume)
 	return o, nil
 }
@@ -99,7 +102,8 @@ func (o *Outlook) addForecast(r Request) {
 // decide sets Status, Warns and Unjudged.
 func (o *Outlook) decide(given GivenVolume) {
 	fills := func(use workload.StorageUse) bool { return o.Workload.FillSeconds(use) > 0 }
-	o.Warns = o.Forecast.Status() == results.Warn || slices.ContainsFunc(o.Workload.StorageUses(), fills)
+	o.Warns = o.Forecast.Status() == results.Warn || slices.ContainsFunc(o.Workload.StorageUses(), fills) ||
+		o.Workload.Server.MemoryRisk(o.Recovery.Memory) != workload.MemorySuffices
 	o.Unjudged = given.Size > 0 && (len(o.Forecast.Unknown) > 0 || len(o.Unmodeled) > 0 || o.ServerLoss.HasUnreadServers())
 	switch {
 	case o.Forecast.Status() == results.Fail:

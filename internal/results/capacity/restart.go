@@ -43,7 +43,9 @@ type Restart struct {
 	// CrashRecovery is the worst case, in which every stream had a write just before the crash and is read in
 	// full. It covers only the streams of known size, and is 0 if there are none.
 	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
-	// FailureThreshold is the setting of a startup probe that allows for CrashRecovery, or 0 if that is 0.
+	// Replacement is the start with an empty store.
+	Replacement workload.Replacement `json:"replacement"`
+	// FailureThreshold is the setting of a startup probe that allows for all of these, or 0 if CrashRecovery is 0.
 	FailureThreshold int64 `json:"failure_threshold,omitempty"`
 	// Warmup is zero without gets and KV puts.
 	Warmup workload.Warmup `json:"warmup,omitzero"`
@@ -71,7 +73,6 @@ func (s sizing) restartOn(iops, throughput float64) (r Restart) {
 		r.Startup = max(r.Startup, seconds(metrics.Startup))
 		if slices.ContainsFunc(server.workload.Streams, isBounded) {
 			r.CrashRecovery = max(r.CrashRecovery, seconds(metrics.CrashRecovery))
-			r.FailureThreshold = evaluate.FailureThreshold(r.CrashRecovery)
 		}
 		if server.workload.HasRandomReads() {
 			// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
@@ -82,10 +83,15 @@ func (s sizing) restartOn(iops, throughput float64) (r Restart) {
 			r.Warmup.MaxWait = max(r.Warmup.MaxWait, warmup.MaxWait)
 		}
 	}
+	r.Replacement = s.workload.Replacement(s.catchupVolumes(throughput))
+	if r.CrashRecovery > 0 {
+		r.FailureThreshold = evaluate.FailureThreshold(r.longestStart())
+	}
 	times := map[metrics.Metric]float64{
-		metrics.Startup:       r.Startup,
-		metrics.CrashRecovery: r.CrashRecovery,
-		metrics.WarmupWait:    r.Warmup.MaxWait,
+		metrics.ReplacementTime: r.Replacement.Seconds,
+		metrics.Startup:         r.Startup,
+		metrics.CrashRecovery:   r.CrashRecovery,
+		metrics.WarmupWait:      r.Warmup.MaxWait,
 	}
 	for _, t := range s.thresholds {
 		isEstimated := times[t.Metric] > 0
@@ -94,6 +100,18 @@ func (s sizing) restartOn(iops, throughput float64) (r Restart) {
 		}
 	}
 	return r
+}
+
+// longestStart returns the most seconds for which a server fails its startup probe.
+func (r Restart) longestStart() float64 {
+	return max(r.Startup, r.CrashRecovery, r.Replacement.Seconds)
+}
+
+// catchupVolumes returns separate volumes that read and write some bytes per second, under the load of the busiest server.
+func (s sizing) catchupVolumes(throughput float64) workload.CatchupVolumes {
+	load := s.most(func(server serverSizing) float64 { return server.demand.Throughput() })
+	throughput = max(1, throughput) // idle streams may require none
+	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput}
 }
 
 // startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.

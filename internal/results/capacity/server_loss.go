@@ -1,14 +1,9 @@
 package capacity
 
 import (
-	"math"
-	"slices"
-
 	"storebench/internal/profiles"
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
-	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
 
@@ -36,10 +31,6 @@ type ServerLoss struct {
 	Total *Amounts `json:"total,omitempty"`
 	// Unavailable is the most streams that stop while one server is down.
 	Unavailable int `json:"unavailable_streams"`
-	// RefillBytes is what an empty replacement copies from the others, or 0 if the size of a stream is unknown.
-	RefillBytes float64 `json:"refill_bytes"`
-	// RefillSeconds is the time for that, or 0 if the volume has no throughput to spare.
-	RefillSeconds float64 `json:"refill_seconds,omitempty"`
 }
 
 // ServerState has the most streams that a server of a cluster holds, and the most that one requires of its volume.
@@ -51,8 +42,8 @@ type ServerState struct {
 }
 
 // NewServerLoss returns the states of the cluster of w after its load has grown by a factor, or nil if w has no
-// cluster. Its volumes have a throughput in bytes per second.
-func NewServerLoss(w workload.Workload, factor float64, thresholds []profiles.Threshold, throughput float64) *ServerLoss {
+// cluster.
+func NewServerLoss(w workload.Workload, factor float64, thresholds []profiles.Threshold) *ServerLoss {
 	if w.ClusterSize() <= 1 {
 		return nil
 	}
@@ -74,7 +65,6 @@ func NewServerLoss(w workload.Workload, factor float64, thresholds []profiles.Th
 		OneRemoved:  state(oneRemoved),
 		Unavailable: workload.Most(allUp, workload.Workload.StreamsWithoutQuorum),
 	}
-	c.RefillBytes, c.RefillSeconds = Refill(allUp, throughput)
 	c.addPlacement(allUp.Whole())
 	var limits Assessment
 	limits.compareLimits(oneRemoved)
@@ -139,63 +129,5 @@ func ClusterOf(run *results.Run) *ServerLoss {
 	if cluster == nil || cluster.Validate() != nil { // a result file may contain anything
 		return nil
 	}
-	return NewServerLoss(run.Workload, 1, run.Thresholds, evaluate.SustainedCapacityOf(run, metrics.WriteThroughput).Value)
-}
-
-// Refill returns the most bytes that an empty server of w copies from the others, and the longest time for that on a volume
-// with a throughput in bytes per second. Both are 0 if the size of a stream is unknown. The time is also 0 if the steady
-// load of a server takes all of that throughput, or all of a stream's fsyncs.
-func Refill(w workload.Workload, throughput float64) (bytes, seconds float64) {
-	isUnknown := func(g workload.StreamGroup) bool {
-		_, known := g.FullSize()
-		return g.Replicated() && !known
-	}
-	if slices.ContainsFunc(w.Streams, isUnknown) {
-		return 0, 0
-	}
-	bytes = workload.Most(w, replicatedBytes)
-	seconds = workload.Most(w, func(server workload.Workload) float64 { return refillSeconds(server, throughput) })
-	if math.IsInf(seconds, 1) {
-		return bytes, 0
-	}
-	return bytes, seconds
-}
-
-// replicatedBytes returns the size of the messages of a server that other servers have too.
-func replicatedBytes(server workload.Workload) float64 {
-	return workload.Sum(server, func(g workload.StreamGroup) float64 {
-		if !g.Replicated() {
-			return 0
-		}
-		size, _ := g.FullSize()
-		return float64(size)
-	})
-}
-
-// refillSeconds returns the time of Refill for one server. It is infinite if that never ends.
-func refillSeconds(server workload.Workload, throughput float64) float64 {
-	bytes := replicatedBytes(server)
-	if bytes == 0 {
-		return 0
-	}
-	spare := throughput - server.Demand().Throughput()
-	if spare <= 0 {
-		return math.Inf(1)
-	}
-	seconds := bytes / spare
-	for _, g := range server.Streams {
-		if !g.Replicated() || !server.Server.SyncsEachMessage(g) {
-			continue
-		}
-		// Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
-		size, _ := g.FullSize()
-		streams := float64(g.Count)
-		spareFsyncs := 1/workload.TypicalFsyncSeconds - g.Rate/streams
-		if spareFsyncs <= 0 {
-			return math.Inf(1)
-		}
-		messages := float64(size) / float64(g.RecordSize()) / streams
-		seconds = max(seconds, messages/spareFsyncs)
-	}
-	return seconds
+	return NewServerLoss(run.Workload, 1, run.Thresholds)
 }

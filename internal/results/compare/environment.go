@@ -174,9 +174,10 @@ func effectiveWorkload(w workload.Workload) workload.Workload {
 	w.Server.MaxHAAssets = 0
 	w.Server.StoreFraction = 0
 	w.Server.MaxUnsynced = 0
+	w.Server.GoMemLimit = 0
 	w.Accounts = nil
 	w.Cluster = nil // only its busiest server runs
-	// Assumed memory describes the host. Without random reads, the memory is only a threshold.
+	// Assumed memory describes the host. Without random reads, the memory does not change the load.
 	if w.Server.MemoryAssumed || !w.HasRandomReads() {
 		w.Server.Memory = 0
 		w.Server.MemoryAssumed = false

@@ -78,6 +78,9 @@ func backendUtilization(run *results.Run) (highest derivation, found bool) {
 			continue
 		}
 		d, measured := check.derive(shared)
+		if !measured && t.Metric == metrics.ReplacementWait { // an overloaded volume ends its run before the catch-up
+			continue
+		}
 		if !measured {
 			return derivation{}, false
 		}

@@ -103,6 +103,7 @@ const (
 	RuleStalls       Rule = "recurring-stalls"
 	RuleSpace        Rule = "free-space"
 	RuleStorageLimit Rule = "storage-limit"
+	RuleMemory       Rule = "server-memory"
 	RuleFullLoad     Rule = "full-load"
 	RuleEveryServer  Rule = "every-server"
 	RuleRegression   Rule = "regression"

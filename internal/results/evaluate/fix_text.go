@@ -101,7 +101,7 @@ func findStalls(run *results.Run, _ Finding) string {
 // allowSlowStart returns the fix for a start-up time. readLess is the way to make the server read less.
 func allowSlowStart(readLess string) Text {
 	return func(run *results.Run, f Finding) string {
-		periods := FailureThreshold(StartupOf(run, f.Metric()).Seconds)
+		periods := FailureThreshold(LongestStart(run))
 		switch {
 		case f.Threshold.Custom && cpusAloneExceed(run, f):
 			return readLess + ", or use faster CPUs"

@@ -30,6 +30,16 @@ func StartupOf(run *results.Run, metric metrics.Metric) Startup {
 	}
 }
 
+// LongestStart returns the most seconds for which a run shows that a server fails its startup probe: after a clean stop, after a
+// crash, or as a replacement.
+func LongestStart(run *results.Run) float64 {
+	seconds := max(StartupOf(run, metrics.Startup).Seconds, StartupOf(run, metrics.CrashRecovery).Seconds)
+	if r := ReplacementOf(run); r != nil {
+		return max(seconds, r.Seconds)
+	}
+	return seconds
+}
+
 // cpusAloneExceed reports whether f is about a start-up that exceeds its threshold even with a warm page cache.
 func cpusAloneExceed(run *results.Run, f Finding) bool {
 	cached := StartupOf(run, f.Metric()).Cached

@@ -9,7 +9,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict. Profiles have their own versions.
-const Rules = 41
+const Rules = 42
 
 // table has every check. Its rules run in this order.
 var table []Check
@@ -42,6 +42,13 @@ func workloadChecks() []Check {
 			Evidence:          writebackEvidence,
 			Impact:            say("Publishers pause for seconds whenever Linux writes many files at once"),
 			NeedsFasterVolume: true, Fix: needLessThroughput,
+		},
+		{
+			Name: string(metrics.ReplacementWait), Kind: Shortage, derive: replacementWait,
+			Problem:           say("This volume has too little throughput to replace a server"),
+			Evidence:          replacementWaitEvidence,
+			Impact:            replacementWaitImpact,
+			NeedsFasterVolume: true, Fix: sendFewerStreams,
 		},
 		{
 			Name: string(metrics.BackendUtilization), derive: backendUtilization,
@@ -131,6 +138,13 @@ func workloadChecks() []Check {
 			Problem:  say("A server takes too long to recover from a crash on this volume"),
 			Evidence: startupEvidence,
 			Impact:   slowStartImpact,
+			Fix:      allowSlowStart("store less on each server"),
+		},
+		{
+			Name: string(metrics.ReplacementTime), Kind: Restart, derive: replacementTime,
+			Problem:  say("Replacing a server takes too long on this volume"),
+			Evidence: replacementTimeEvidence,
+			Impact:   say("The streams have no spare replica for that long, and a startup probe may restart the new server"),
 			Fix:      allowSlowStart("store less on each server"),
 		},
 		{
@@ -259,6 +273,13 @@ func ruleChecks() []Check {
 			Evidence: storageLimitEvidence,
 			Impact:   storageLimitImpact,
 			Fix:      raiseStorageLimit,
+		},
+		{
+			Name: string(RuleMemory), Title: "server memory", Kind: Fit, rule: ofRun(enoughMemory), regardlessOfVolume: true,
+			Problem:  memoryProblem,
+			Evidence: memoryEvidence,
+			Impact:   say("The kernel kills the server for its memory, and does so again after each restart"),
+			Fix:      func(run *results.Run, f Finding) string { return MemoryFix(run, f, 0) },
 		},
 		{
 			Name: string(RuleRegression), Title: "regression",

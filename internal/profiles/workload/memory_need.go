@@ -1,0 +1,178 @@
+package workload
+
+// This file models the memory limit below which the kernel kills a server. Most of a server's heap is buffers of
+// blocks. Without GOMEMLIMIT, Go lets their garbage grow to several times that. internal/lab/results/recovery.csv has
+// the runs of real servers behind the constants.
+
+import (
+	"math"
+	"time"
+
+	"storebench/internal/upstream"
+)
+
+// MemoryLimits are the smallest memory limits in which a server does something, in bytes.
+type MemoryLimits struct {
+	WithGoMemLimit    float64 `json:"with_gomemlimit"`
+	WithoutGoMemLimit float64 `json:"without_gomemlimit"`
+}
+
+func (m MemoryLimits) plus(other MemoryLimits) MemoryLimits {
+	return MemoryLimits{m.WithGoMemLimit + other.WithGoMemLimit, m.WithoutGoMemLimit + other.WithoutGoMemLimit}
+}
+
+// raiseTo raises each limit to that of other, rounded up to what reports print.
+func (m *MemoryLimits) raiseTo(other MemoryLimits) {
+	m.WithGoMemLimit = max(m.WithGoMemLimit, roundUpMemory(other.WithGoMemLimit))
+	m.WithoutGoMemLimit = max(m.WithoutGoMemLimit, roundUpMemory(other.WithoutGoMemLimit))
+}
+
+// roundUpMemory rounds bytes up to a size that people would set: a multiple of 128 MiB, from 1 GiB of 256 MiB, from
+// 2 GiB of 512 MiB, and from 8 GiB of 1 GiB.
+func roundUpMemory(bytes float64) float64 {
+	step := float64(128 << 20)
+	switch {
+	case bytes > 8<<30:
+		step = 1 << 30
+	case bytes > 2<<30:
+		step = 512 << 20
+	case bytes > 1<<30:
+		step = 256 << 20
+	}
+	return math.Ceil(bytes/step) * step
+}
+
+// MemoryNeed is the memory that a server needs. It leaves out the page cache for gets and KV puts; see RequiredMemory.
+type MemoryNeed struct {
+	Steady MemoryLimits `json:"steady"`
+	// Catchup is for the server that replaces another. It equals Steady if no stream is replicated.
+	Catchup MemoryLimits `json:"catchup"`
+	// Known is Catchup for the streams of known size alone. The others count as large in Steady and Catchup.
+	Known MemoryLimits `json:"-"`
+}
+
+// inFlightSpeed is the bytes per second for whose blocks receivedMemory allows about as much as the messages in flight
+// take. Those are all that a server keeps if it ReusesWriteBuffers.
+const inFlightSpeed = 10e6
+
+// MemoryNeed returns the most that any real server of w needs, on volumes that read and write some bytes per second.
+// A faster volume takes more memory, because a server keeps the blocks that it has received in the last seconds.
+func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
+	leaders := float64(w.ServerCount() - 1)
+	for _, server := range w.EachServer() {
+		steady, ofKnownSize := server.steadyMemory()
+		c := server.Catchup()
+		speed := min(leaders*reads, writes, server.fastestCopy())
+		if w.Server.ReusesWriteBuffers {
+			speed = min(speed, inFlightSpeed)
+		}
+		copied := c.Bytes
+		if !c.SizeKnown {
+			copied = math.Inf(1)
+		}
+		need.Steady.raiseTo(steady)
+		need.Catchup.raiseTo(steady.plus(receivedMemory(copied, speed)))
+		need.Known.raiseTo(ofKnownSize.plus(receivedMemory(c.Bytes, speed)))
+	}
+	return need
+}
+
+// steadyMemory returns the memory of the server under its load, and the part for the streams of known size.
+func (w Workload) steadyMemory() (all, ofKnownSize MemoryLimits) {
+	const (
+		serverBytes   = 128 << 20
+		bytesPerAsset = 128 << 10
+		garbageFactor = 2 // GOGC=100
+		// A stream uses its oldest block, its newest block and that of its Raft log. A garbage collection drops the
+		// buffers that are not in use, and the stream then loads new ones.
+		liveBuffersPerStream = 1.5
+		buffersPerStream     = 8
+	)
+	all = MemoryLimits{serverBytes, garbageFactor * serverBytes}
+	ofKnownSize = all
+	for _, g := range w.Streams {
+		fixed := float64(g.Count+g.ConsumerCount())*bytesPerAsset + float64(g.IndexMemory())
+		size, known := g.FullSize()
+		buffers := float64(g.Count) * float64(w.Server.BlockSize(g))
+		if known {
+			buffers = min(buffers, max(float64(size), g.ByteRate()*upstream.StreamSnapshotInterval.Seconds()))
+		}
+		if g.Rate+g.GetRate == 0 {
+			buffers = 0
+		}
+		own := MemoryLimits{fixed + liveBuffersPerStream*buffers, garbageFactor*fixed + buffersPerStream*buffers}
+		all = all.plus(own)
+		if known {
+			ofKnownSize = ofKnownSize.plus(own)
+		}
+	}
+	return all, ofKnownSize
+}
+
+// receivedMemory returns the memory for the blocks of a catch-up that copies some bytes at a speed in bytes per second.
+func receivedMemory(bytes, speed float64) MemoryLimits {
+	const (
+		// A block stays in the heap until it has been unused for upstream.BufferExpiry. The rest is a margin for the
+		// messages in flight, and for data that waits for its writeback.
+		liveTime = upstream.BufferExpiry * 3 / 2
+		// Without a limit, the heap grows until it has the blocks of this time, or this multiple of all that is copied.
+		garbageTime   = 40 * time.Second
+		garbageFactor = 1.5
+	)
+	return MemoryLimits{min(bytes, speed*liveTime.Seconds()), min(garbageFactor*bytes, speed*garbageTime.Seconds())}
+}
+
+// fastestCopy returns the bytes per second that the server is assumed to receive at most, on any volume and with any
+// CPUs. For large messages that is about what a network of 10 Gbit/s carries.
+func (w Workload) fastestCopy() (fastest float64) {
+	const secondsPerByte, secondsPerMessage = 1e-9, 2e-6
+	for _, g := range w.Streams {
+		if g.Replicated() {
+			fastest = max(fastest, 1/(secondsPerByte+secondsPerMessage/float64(g.RecordSize())))
+		}
+	}
+	return fastest
+}
+
+// MemoryRisk is how the memory limit of a server compares with its need.
+type MemoryRisk int
+
+// The risks, from the best to the worst.
+const (
+	MemorySuffices MemoryRisk = iota // also if the user has given no limit
+	// MemoryNeedsGoMemLimit means that the limit suffices only with a GOMEMLIMIT that the user has not given.
+	MemoryNeedsGoMemLimit
+	// MemoryMayBeTooLow means that it is too low if the streams of unknown size are large.
+	MemoryMayBeTooLow
+	MemoryTooLow
+)
+
+// HasMemoryLimit reports whether the user has given the memory of the server.
+func (s Server) HasMemoryLimit() bool { return s.Memory > 0 && !s.MemoryAssumed }
+
+// MemoryRisk compares the memory limit that the user has given with a need.
+func (s Server) MemoryRisk(need MemoryNeed) MemoryRisk {
+	// GOMEMLIMIT does not cover all of a process's memory, and Go may exceed it for a moment.
+	const maxGoFraction = 0.9
+	limit := float64(s.Memory)
+	// Below the live heap, a server spends its CPUs on garbage collections, and loses its leaders.
+	holdsLiveHeap := float64(s.GoMemLimit) >= GoMemLimitFor(need.Steady.WithGoMemLimit)
+	limitsGarbage := holdsLiveHeap && float64(s.GoMemLimit) <= math.Ceil(maxGoFraction*limit)
+	switch {
+	case !s.HasMemoryLimit():
+		return MemorySuffices
+	case limit < need.Known.WithGoMemLimit:
+		return MemoryTooLow
+	case limit < need.Catchup.WithGoMemLimit:
+		return MemoryMayBeTooLow
+	case limit < need.Catchup.WithoutGoMemLimit && !limitsGarbage:
+		return MemoryNeedsGoMemLimit
+	}
+	return MemorySuffices
+}
+
+// GoMemLimitFor returns the GOMEMLIMIT for a memory limit, in whole MiB as bytes. It leaves a quarter for the page cache.
+func GoMemLimitFor(memoryLimit float64) float64 {
+	const mib = 1 << 20
+	return math.Floor(0.75*memoryLimit/mib) * mib
+}
