@@ -191,6 +191,7 @@ func (c *cluster) startLoad(ctx context.Context, servers []int, ready func() err
 	l.start = time.Now()
 	close(l.started)
 	publisher := jsload.NewPublisher(layout, l.consumers.Clients...)
+	publisher.EraseDelay = eraseDelay
 	for group, g := range w.Streams {
 		if g.Rate > 0 {
 			l.clients.Go(func() { l.publish(ctx, layout, publisher, group) })
@@ -248,26 +249,19 @@ const eraseDelay = 8 * time.Millisecond
 // publish runs the open loop of a group, with enough workers that no message waits for one, until ctx ends.
 func (l *runningLoad) publish(ctx context.Context, layout jsload.Layout, publisher *jsload.Publisher, group int) {
 	g := layout.Workload.Streams[group]
-	var start time.Time
-	pacer := load.Open{Rate: g.PublishRate()}
-	config := load.Config{Workers: 1 + int(pacer.Rate*jsload.PublishTimeout.Seconds()), Pacer: pacer, Duration: 24 * time.Hour}
-	config.AwaitStart = func() time.Time {
-		start = time.Now()
-		return start
+	config := load.Config{
+		Workers:   1 + int(g.PublishRate()*jsload.PublishTimeout.Seconds()),
+		Pacer:     load.Open{Rate: g.PublishRate()},
+		Duration:  24 * time.Hour,
+		CountOnly: true,
 	}
-	_, _ = load.Run(ctx, config, func(_ int, n int64) error { // it ends with the error of ctx
-		offset, _ := pacer.Due(n)
-		due := start.Add(offset)
+	_, _ = load.RunRequests(ctx, config, func(n int64, due time.Time) error { // it ends with the error of ctx
 		stream, first := layout.Locate(group, n)
-		ack, err := publisher.Publish(group, n)
+		_, err := publisher.Send(group, n)
 		latency := time.Since(due)
-		if err == nil && g.EraseRate > 0 {
-			time.Sleep(eraseDelay)
-			publisher.Erase(group, n, ack)
-		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.stats.recordAck(offset, latency)
+		l.stats.recordAck(due.Sub(l.start), latency)
 		if err != nil {
 			l.stats.Failed++
 			return nil // a worker would stop after repeated errors

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/probes/load"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/sys/sampling"
 )
@@ -176,15 +177,18 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 	}
 	var publishes, gets, fetches []timedRequest
 	var loops sync.WaitGroup
-	loops.Go(func() { publishes = openLoop(ctx, s.Rate, duration, publish) })
-	loops.Go(func() { gets = openLoop(ctx, s.GetRate, duration, get) })
-	loops.Go(func() { fetches = openLoop(ctx, consumeRate, duration, consume) })
+	loops.Go(func() { publishes = timeRequests(ctx, s.Rate, duration, publish) })
+	loops.Go(func() { gets = timeRequests(ctx, s.GetRate, duration, get) })
+	loops.Go(func() { fetches = timeRequests(ctx, consumeRate, duration, consume) })
 	loops.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return readOutcome{}, err
+	}
 
 	result, err := summarizeRequests(slices.Concat(publishes, gets, fetches))
 	result.MaxAck = maxLatency(publishes).Seconds()
 	result.MaxGet = maxLatency(gets).Seconds()
-	return result, errors.Join(context.Cause(ctx), err)
+	return result, err
 }
 
 // client returns the client for request n. A server answers the direct gets of its own clients, so they take turns.
@@ -217,22 +221,18 @@ type timedRequest struct {
 	err          error
 }
 
-// openLoop calls send at a fixed rate, whether or not earlier calls have returned, and waits for all of them.
-func openLoop(ctx context.Context, rate int, duration time.Duration, send func(n int) error) []timedRequest {
+// timeRequests calls send at a fixed rate, and waits for all calls. Each has its own worker, because a request stays
+// open beyond its timeout.
+func timeRequests(ctx context.Context, rate int, duration time.Duration, send func(n int) error) []timedRequest {
+	duration = duration.Truncate(time.Second)
 	requests := make([]timedRequest, rate*int(duration.Seconds()))
+	config := load.Config{Workers: len(requests), Pacer: load.Open{Rate: float64(rate)}, Duration: duration, CountOnly: true}
 	start := time.Now()
-	var pending sync.WaitGroup
-	for n := range requests {
-		due := time.Duration(n) * time.Second / time.Duration(rate)
-		if sleep(ctx, due-time.Since(start)) != nil {
-			break
-		}
-		pending.Go(func() {
-			err := send(n)
-			requests[n] = timedRequest{due, time.Since(start) - due, err}
-		})
-	}
-	pending.Wait()
+	_, _ = load.RunRequests(ctx, config, func(n int64, due time.Time) error { // it fails without requests, or if ctx ends
+		err := send(int(n))
+		requests[n] = timedRequest{due.Sub(start), time.Since(due), err}
+		return nil // a worker would stop after repeated errors
+	})
 	return requests
 }
 

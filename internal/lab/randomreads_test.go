@@ -116,7 +116,7 @@ func TestOpenLoopCountsTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang, cancel := context.WithTimeout(t.Context(), 7500*time.Millisecond)
 		defer cancel()
-		got, err := summarizeRequests(openLoop(t.Context(), 1, 10*time.Second, func(int) error {
+		got, err := summarizeRequests(timeRequests(t.Context(), 1, 10*time.Second, func(int) error {
 			<-hang.Done()
 			return nil
 		}))

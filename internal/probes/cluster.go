@@ -192,15 +192,11 @@ func (p *RealCluster) measureOpenLoop(ctx context.Context, rc *raftCluster) (mea
 // publishAtRate publishes to a group at its rate, for the round with its warm-up. For a group without a rate,
 // it returns an empty outcome.
 func (rc *raftCluster) publishAtRate(ctx context.Context, group int) (load.Tally, error) {
-	g := rc.spec.Streams[group]
-	if g.Rate == 0 {
+	if rc.spec.Streams[group].Rate == 0 {
 		return load.Tally{}, nil
 	}
-	return load.Run(ctx, rc.openLoop(group, rc.env.Warmup, rc.env.Duration), func(_ int, n int64) error {
-		ack, err := rc.publisher.Publish(group, n)
-		if err == nil && g.EraseRate > 0 {
-			go rc.publisher.Erase(group, n, ack) // not part of the ack latency
-		}
+	return load.RunRequests(ctx, rc.openLoop(group, rc.env.Warmup, rc.env.Duration), func(n int64, _ time.Time) error {
+		_, err := rc.publisher.Send(group, n)
 		return err
 	})
 }

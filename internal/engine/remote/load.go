@@ -131,25 +131,20 @@ func (c *check) runOpenLoop(
 	// There are enough workers to keep the rate even if every request times out.
 	inFlight := math.Ceil(rate * jsload.PublishTimeout.Seconds())
 	config := load.Config{
-		Workers:  int(min(maxInFlight, inFlight)),
-		Pacer:    load.Open{Rate: rate},
-		Warmup:   c.warmup(),
-		Duration: c.duration,
-		Grace:    jsload.PublishTimeout + time.Second,
+		AwaitStart: awaitStart,
+		Workers:    int(min(maxInFlight, inFlight)),
+		Pacer:      load.Open{Rate: rate},
+		Warmup:     c.warmup(),
+		Duration:   c.duration,
+		Grace:      jsload.PublishTimeout + time.Second,
 		// send records the latencies, by round.
 		CountOnly: true,
 	}
 	if c.req.AllowLive {
 		config.Pacer = load.Ramp{Rate: rate, Time: rampTime}
 	}
-	var begin time.Time
-	config.AwaitStart = func() time.Time {
-		begin = awaitStart()
-		return begin
-	}
-	out, err := load.Run(ctx, config, func(_ int, n int64) error {
-		due, _ := config.Pacer.Due(n)
-		send(n, begin.Add(due))
+	out, err := load.RunRequests(ctx, config, func(n int64, due time.Time) error {
+		send(n, due)
 		return nil // a worker would stop after repeated errors
 	})
 	if err == nil {
@@ -166,7 +161,7 @@ func (c *check) publish(g *group, n int64, due time.Time, acks activity.Counter)
 	}
 	target, firstMessage := c.layout.Locate(g.index, n)
 	leader := c.streams[target.Index].leader.Load()
-	ack, err := c.publisher.Publish(g.index, n)
+	ack, err := c.publisher.Send(g.index, n)
 	if jsload.IsRejection(err) {
 		c.stopForRejection(err)
 	} else if err != nil && c.req.AllowLive {
@@ -183,9 +178,6 @@ func (c *check) publish(g *group, n int64, due time.Time, acks activity.Counter)
 	acks.Add(target.Index, time.Since(due))
 	if g.GetRate > 0 {
 		g.gets.getters[target.Position].Stored(firstMessage, ack)
-	}
-	if g.EraseRate > 0 {
-		go c.publisher.Erase(g.index, n, ack)
 	}
 }
 

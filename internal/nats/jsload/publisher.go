@@ -28,6 +28,8 @@ type Publisher struct {
 	Clients []jetstream.JetStream
 	// Timestamps replaces the first 8 bytes of each payload with the time at which it is sent.
 	Timestamps bool
+	// EraseDelay is the time from the acknowledgement of Send to its erasing deletes.
+	EraseDelay time.Duration
 	// FailedErases counts the erasing deletes that got no response.
 	FailedErases atomic.Int64
 
@@ -112,6 +114,16 @@ func (p *Publisher) Publish(group int, n int64) (ack []byte, err error) {
 		}
 	}
 	return ack, nil
+}
+
+// Send is Publish for an open loop. The erasing deletes follow in the background, because they are not part of the
+// ack latency.
+func (p *Publisher) Send(group int, n int64) ([]byte, error) {
+	ack, err := p.Publish(group, n)
+	if err == nil && p.layout.Workload.Streams[group].EraseRate > 0 {
+		time.AfterFunc(p.EraseDelay, func() { p.Erase(group, n, ack) })
+	}
+	return ack, err
 }
 
 // requestAck publishes m and returns its acknowledgement.
