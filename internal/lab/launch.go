@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"storebench/internal/testutil/cgrouptest"
@@ -19,7 +20,7 @@ const launchScript = `#!/bin/sh
 store=$(pwd -P)
 server=%q/$(basename "$store")
 if [ -f "$server.sh" ]; then . "$server.sh"; fi
-sed "s|store_dir: \".\"|store_dir: \"$store\"$jetstream|" "$2" > "$server.conf"
+sed "s|store_dir: \".\"|store_dir: \"$store\"$jetstream|; $edit" "$2" > "$server.conf"
 exec %q -c "$server.conf"
 `
 
@@ -28,6 +29,17 @@ type serverSettings struct {
 	memory     units.Size // the limit of its cgroup, which includes the page cache; 0 is none
 	goMemLimit units.Size // 0 leaves GOMEMLIMIT unset
 	maxCatchup units.Size // max_outstanding_catchup; 0 is the default
+	// aging lets a client replace the values of a KV bucket as often in a minute as production does in hours. Without
+	// garbage collection blocks stay loaded, and a short sync interval keeps the periodic compaction in step.
+	aging bool
+}
+
+// agingSettings are those of a server whose KV buckets are being aged.
+var agingSettings = serverSettings{memory: 6 << 30, goMemLimit: 4 << 30, aging: true}
+
+// limitedTo returns a memory limit with a GOMEMLIMIT of 75% of it.
+func limitedTo(memory units.Size) serverSettings {
+	return serverSettings{memory: memory, goMemLimit: memory * 3 / 4}
 }
 
 func (s serverSettings) String() string {
@@ -62,5 +74,37 @@ func (c *cluster) configure(server int, s serverSettings) error {
 	if s.maxCatchup > 0 {
 		script = fmt.Appendf(script, "jetstream=', max_outstanding_catchup: %d'\n", int64(s.maxCatchup))
 	}
+	if s.aging {
+		script = append(script, "export GOGC=off\n"...)
+		script = append(script, `edit='s|sync_interval: .*|sync_interval: "1s"|'`+"\n"...)
+	}
 	return os.WriteFile(filepath.Join(c.dir, serverName(server)+".sh"), script, 0o600)
+}
+
+// memoryUsage is the memory of a cgroup, in bytes.
+type memoryUsage struct {
+	Anonymous int64 `json:"anonymous"`
+	Cache     int64 `json:"cache"`
+}
+
+// cgroupMemory returns the memory of a server that has a memory limit.
+func (c *cluster) cgroupMemory(server int) (memoryUsage, error) {
+	text, err := os.ReadFile(filepath.Join(c.memoryLimits[server].Dir(), "memory.stat"))
+	if err != nil {
+		return memoryUsage{}, err
+	}
+	var usage memoryUsage
+	for line := range strings.Lines(string(text)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		switch key {
+		case "rss", "anon": // in cgroup v1 and v2
+			usage.Anonymous, err = strconv.ParseInt(value, 10, 64)
+		case "cache", "file":
+			usage.Cache, err = strconv.ParseInt(value, 10, 64)
+		}
+		if err != nil {
+			return memoryUsage{}, err
+		}
+	}
+	return usage, nil
 }

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -69,6 +70,19 @@ type layoutCluster struct {
 }
 
 type serverAddresses struct{ client, monitor, route string }
+
+// freeAddresses returns n distinct unused addresses on the loopback interface.
+func freeAddresses(n int) (addresses []string, _ error) {
+	for range n {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer listener.Close()
+		addresses = append(addresses, listener.Addr().String())
+	}
+	return addresses, nil
+}
 
 // observeLayout creates the streams of c on real servers. It leaves their definitions, and each server's configuration
 // and dump, in dir.

@@ -88,31 +88,42 @@ func (c *cluster) publishEach(ctx context.Context, count func(*jsload.Stream) in
 func publishBatches(ctx context.Context, js jetstream.JetStream, s *jsload.Stream, count int64) error {
 	recordsInFlight := max(1, 2<<20/s.RecordSize())
 	batch := min(500, recordsInFlight)
-	var pending []jetstream.PubAckFuture
 	values := int64(s.Keys * max(1, s.Group.History()))
-	for n := range count {
+	message := func(n int64) (string, []byte) {
 		slot := s.Slot(n)
 		if n < values { // each key first gets its history
 			slot = n % int64(s.Keys)
 		}
-		future, err := js.PublishAsync(s.Subject(slot), randdata.New(int(s.Group.Size)))
-		if err != nil {
+		return s.Subject(slot), randdata.New(int(s.Group.Size))
+	}
+	for first := int64(0); first < count; first += batch {
+		if err := publishRange(ctx, js, first, min(count, first+batch), message); err != nil {
 			return fmt.Errorf("prefill %s: %w", s.Name, err)
 		}
+	}
+	return nil
+}
+
+// publishRange publishes the messages from first up to end, and waits for their acks.
+func publishRange(ctx context.Context, js jetstream.JetStream, first, end int64, message func(n int64) (subject string, payload []byte)) error {
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
+	var pending []jetstream.PubAckFuture
+	for n := first; n < end; n++ {
+		future, err := js.PublishAsync(message(n))
+		if err != nil {
+			return err
+		}
 		pending = append(pending, future)
-		if int64(len(pending)) < batch && n < count-1 {
-			continue
+	}
+	for _, future := range pending {
+		select {
+		case <-future.Ok():
+		case err := <-future.Err():
+			return err
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
-		for _, future := range pending {
-			select {
-			case <-future.Ok():
-			case err := <-future.Err():
-				return fmt.Errorf("prefill %s: %w", s.Name, err)
-			case <-ctx.Done():
-				return fmt.Errorf("prefill %s: %w", s.Name, context.Cause(ctx))
-			}
-		}
-		pending = pending[:0]
 	}
 	return nil
 }

@@ -92,16 +92,16 @@ func (s *readStore) measure(ctx context.Context, duration time.Duration) (readOu
 
 // observeLoad sends the load, and observes the first server meanwhile.
 func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (readOutcome, error) {
-	p := s.pods[0]
-	total := sampling.StartSampler(p.disk.Device())
+	server := s.replicas[0].server
+	total := sampling.StartSampler(s.cluster.volumes[server].Device())
 	var samples []readSample
 	var sampling errgroup.Group
 	sampling.Go(func() (err error) {
-		samples, err = sampleReads(ctx, p, duration)
+		samples, err = s.cluster.sampleReads(ctx, server, duration)
 		return err
 	})
 	result, err := s.sendLoad(ctx, duration)
-	if err := errors.Join(err, sampling.Wait(), p.sync()); err != nil {
+	if err := errors.Join(err, sampling.Wait(), s.sync()); err != nil {
 		return result, err
 	}
 	device := total.Stop().Device
@@ -110,7 +110,7 @@ func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (re
 	}
 	result.Case = s.readCase
 	result.Samples = samples
-	result.BlockSizes = p.blockSizes()
+	result.BlockSizes = s.cluster.blockSizes(server)
 	result.WriteThroughput = float64(device.WrittenBytes) / duration.Seconds()
 	for _, sample := range samples {
 		result.ReadThroughput += float64(sample.ReadBytes) / duration.Seconds()
@@ -120,8 +120,8 @@ func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (re
 
 var errNoCounters = errors.New("the device has no counters")
 
-func sampleReads(ctx context.Context, p *pod, duration time.Duration) (samples []readSample, _ error) {
-	sampler := sampling.StartSampler(p.disk.Device())
+func (c *cluster) sampleReads(ctx context.Context, server int, duration time.Duration) (samples []readSample, _ error) {
+	sampler := sampling.StartSampler(c.volumes[server].Device())
 	start := time.Now()
 	for due := time.Second; due <= duration; due += time.Second {
 		if err := sleep(ctx, due-time.Since(start)); err != nil {
@@ -131,7 +131,7 @@ func sampleReads(ctx context.Context, p *pod, duration time.Duration) (samples [
 		if stats.Device == nil {
 			return nil, errNoCounters
 		}
-		memory, err := p.memory()
+		memory, err := c.cgroupMemory(server)
 		if err != nil {
 			return nil, err
 		}
@@ -151,7 +151,7 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 	consumeRate := 0
 	if s.Kind == workload.KindWorkQueue {
 		var err error
-		consumer, err = s.pods[0].js.CreateConsumer(ctx, readStreamName, jetstream.ConsumerConfig{Durable: "worker"})
+		consumer, err = s.client(0).CreateConsumer(ctx, readStreamName, jetstream.ConsumerConfig{Durable: "worker"})
 		if err != nil {
 			return readOutcome{}, err
 		}
@@ -192,7 +192,7 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 }
 
 // client returns the client for request n. A server answers the direct gets of its own clients, so they take turns.
-func (s *readStore) client(n int) jetstream.JetStream { return s.pods[n%len(s.pods)].js }
+func (s *readStore) client(n int) jetstream.JetStream { return s.replicas[n%len(s.replicas)].js }
 
 // get sends a direct get for a random key, or for a random sequence of a stream that has deleted so many messages.
 func (s *readStore) get(ctx context.Context, conn *nats.Conn, deleted int) error {

@@ -2,25 +2,24 @@
 
 package main
 
-// This file prepares the real servers of the random-reads experiment. It shares no code with the load generator or
-// the steady state of check, and leaves the page cache to the kernel.
+// This file prepares the real servers of the random-reads experiment. It does not use the streams or the steady state
+// that check derives from a workload, and leaves the page cache to the kernel.
 
 import (
 	"context"
-	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"storebench/internal/faultfs"
+	"storebench/internal/nats/jsload"
+	"storebench/internal/probes"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/sys/randdata"
 )
 
 const readStreamName = "DATA"
@@ -28,49 +27,56 @@ const readStreamName = "DATA"
 // readStore is the store of a readCase on real servers.
 type readStore struct {
 	readCase
-	pods    []*pod // those that run
-	payload []byte
-	acked   atomic.Int64 // publishes since the fill
-	closers []io.Closer
+	cluster  *cluster
+	replicas []readReplica // those that run
+	payload  []byte
+	acked    atomic.Int64 // publishes since the fill
 }
 
-// measureReads runs a case on real servers.
+// readReplica is a server that has the stream, with a client that is connected to it.
+type readReplica struct {
+	server int
+	js     jetstream.JetStream
+}
+
+// measureReads runs a case on real servers. A stream with one replica is on server 0, and the other servers are idle.
 func (e *readExperiment) measureReads(ctx context.Context, t trial, c readCase) (result readOutcome, err error) {
-	program, err := e.natsServerPath(ctx)
+	ctx, closeClients := context.WithCancel(ctx)
+	defer closeClients()
+	settings := limitedTo(c.Memory)
+	if c.Aged {
+		settings = agingSettings
+	}
+	spec := clusterSpec{disk: c.volume(), peersInMemory: c.Replicas == 1, settings: slices.Repeat([]serverSettings{settings}, c.Replicas)}
+	spec.workload.Server.Cipher = c.Cipher
+	servers, err := e.startCluster(ctx, t, spec)
 	if err != nil {
 		return result, err
 	}
-	s := &readStore{readCase: c, payload: make([]byte, c.Size)}
-	_, _ = cryptorand.Read(s.payload) // it never fails
-	defer closeInto(&err, s)
-	err = s.prepare(ctx, t.dir, program)
+	defer closeInto(&err, servers)
+	s := &readStore{readCase: c, cluster: servers, payload: randdata.New(int(c.Size))}
+	err = s.prepare(ctx)
 	if err == nil {
 		result, err = s.measure(ctx, e.duration)
 	}
-	for _, p := range s.pods {
-		err = errors.Join(p.exitError(), err)
+	for _, node := range servers.Nodes() {
+		err = errors.Join(node.Err(), err) // a server may have been killed for memory
 	}
 	return result, err
 }
 
-func (s *readStore) Close() error { return closeAll(s.closers) }
-
 // prepare fills the store on fast volumes, brings it into the state of the case, and then throttles the volumes.
-func (s *readStore) prepare(ctx context.Context, dir, program string) error {
-	production := podSettings{memory: s.Memory, syncInterval: workload.DefaultSyncInterval}
-	initial := production
-	if s.Aged {
-		// Aging compresses hours into a minute. Without garbage collection blocks stay loaded, and the short
-		// interval keeps the periodic compaction in step with the puts.
-		initial = podSettings{memory: 6 << 30, syncInterval: time.Second, environment: []string{"GOGC=off"}}
+func (s *readStore) prepare(ctx context.Context) error {
+	for server := range s.Replicas {
+		js, err := s.cluster.client(ctx, server)
+		if err != nil {
+			return err
+		}
+		s.replicas = append(s.replicas, readReplica{server, js})
 	}
-	if err := s.startPods(ctx, dir, program, initial); err != nil {
-		return err
-	}
-	err := retrySetup(ctx, func(ctx context.Context) error {
-		_, err := s.pods[0].js.CreateStream(ctx, s.streamConfig())
-		return err
-	})
+	creation, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
+	err := jsload.CreateStream(creation, s.client(0), s.streamConfig())
 	if err != nil {
 		return fmt.Errorf("create the stream: %w", err)
 	}
@@ -79,54 +85,33 @@ func (s *readStore) prepare(ctx context.Context, dir, program string) error {
 	}
 	switch {
 	case s.Aged:
-		err = s.age(ctx, production)
+		err = s.age(ctx)
 	case s.Cold:
-		err = s.pods[0].reboot(ctx, production)
+		err = s.reboot(ctx)
 	case s.Replicas > 1:
 		err = s.stopFollower(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	faults, err := faultfs.ParseFaults(s.volume().faults...)
-	if err != nil {
-		return err
-	}
-	for _, p := range s.pods {
-		err = errors.Join(err, p.sync(), p.disk.SetFaults(faults...))
-	}
-	return err
+	return errors.Join(s.sync(), s.cluster.setFaults(allServers, s.volume().faults...))
 }
 
-func (s *readStore) startPods(ctx context.Context, dir, program string, settings podSettings) error {
-	addresses, err := freeAddresses(2 * s.Replicas)
-	if err != nil {
-		return err
+// sync syncs the volumes of the replicas.
+func (s *readStore) sync() (err error) {
+	for _, r := range s.replicas {
+		err = errors.Join(err, probes.Syncfs(s.cluster.store(r.server)))
 	}
-	routes := addresses[s.Replicas:]
-	for i := range s.Replicas {
-		disk, err := faultfs.NewBlock(ctx, faultfs.BlockConfig{Size: s.volume().size})
-		if err != nil {
-			return err
-		}
-		p := &pod{name: serverName(i), program: program, dir: dir, address: addresses[i], cipher: s.Cipher, disk: disk}
-		if s.Replicas > 1 {
-			const format = `cluster {name: validation, listen: %q, routes: ["nats://%s"]}`
-			p.cluster = fmt.Sprintf(format, routes[i], strings.Join(routes, `", "nats://`))
-		}
-		s.pods = append(s.pods, p)
-		s.closers = append(s.closers, p)
-		if err := p.start(ctx, settings); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 func (s *readStore) streamConfig() jetstream.StreamConfig {
 	config := jetstream.StreamConfig{Name: readStreamName, Subjects: []string{"data.>"}, Replicas: s.Replicas, AllowDirect: true}
 	// A starting server reads its duplicate window. The default one would cover the whole fill, and warm the cache.
 	config.Duplicates = 100 * time.Millisecond
+	if s.Replicas == 1 {
+		config.Placement = &jetstream.Placement{Tags: []string{s.cluster.Node(0).Name}}
+	}
 	switch s.Kind {
 	case workload.KindKV: // as CreateKeyValue does
 		config.MaxMsgsPerSubject = 1
@@ -151,13 +136,13 @@ func (s *readStore) fill(ctx context.Context, count int, subject func(n int) str
 		batchesPerSync = 16
 	)
 	batchSize := min(2000, batchBytes/len(s.payload))
+	message := func(n int64) (string, []byte) { return subject(int(n)), s.payload }
 	for batch := 0; batch*batchSize < count; batch++ {
 		first := batch * batchSize
-		err := s.publishRange(ctx, first, min(count, first+batchSize), subject)
+		end := min(count, first+batchSize)
+		err := publishRange(ctx, s.client(0), int64(first), int64(end), message)
 		if batch%batchesPerSync == 0 {
-			for _, p := range s.pods {
-				err = errors.Join(err, p.sync())
-			}
+			err = errors.Join(err, s.sync())
 		}
 		if err != nil {
 			return err
@@ -166,48 +151,39 @@ func (s *readStore) fill(ctx context.Context, count int, subject func(n int) str
 	return nil
 }
 
-// publishRange publishes the messages from first up to end, and waits for their acks.
-func (s *readStore) publishRange(ctx context.Context, first, end int, subject func(n int) string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	var pending []jetstream.PubAckFuture
-	for n := first; n < end; n++ {
-		future, err := s.pods[0].js.PublishAsync(subject(n), s.payload)
-		if err != nil {
-			return err
-		}
-		pending = append(pending, future)
-	}
-	for _, future := range pending {
-		select {
-		case <-future.Ok():
-		case err := <-future.Err():
-			return err
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
-}
-
-// age overwrites each key twice on average, restarts the server with the given settings, and warms its cache.
-func (s *readStore) age(ctx context.Context, settings podSettings) error {
+// age overwrites each key twice on average, reboots the server, and warms its cache.
+func (s *readStore) age(ctx context.Context) error {
 	if err := s.fill(ctx, 2*s.Messages, func(int) string { return s.randomSubject() }); err != nil {
 		return fmt.Errorf("age the store: %w", err)
 	}
-	if err := s.pods[0].reboot(ctx, settings); err != nil {
+	if err := s.reboot(ctx); err != nil {
 		return err
 	}
 	_, err := s.sendLoad(ctx, 20*time.Second)
 	return err
 }
 
+// reboot stops server 0 cleanly, and starts it with the memory of the case and an empty page cache.
+func (s *readStore) reboot(ctx context.Context) error {
+	const clean = true
+	if err := errors.Join(s.cluster.stop(ctx, 0, clean), s.cluster.configure(0, limitedTo(s.Memory))); err != nil {
+		return err
+	}
+	took, err := s.cluster.restartCold(ctx, 0, nil, setupTimeout)
+	if err == nil && took == 0 {
+		return errors.New("the server did not become healthy after its reboot")
+	}
+	return err
+}
+
 // stopFollower waits until all replicas are current, and kills a follower. A verdict covers a failover, after which
 // the other servers share its gets.
 func (s *readStore) stopFollower(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
 	var leader string
-	err := retrySetup(ctx, func(ctx context.Context) error {
-		stream, err := s.pods[0].js.Stream(ctx, readStreamName)
+	err := jsload.Retry(ctx, func(ctx context.Context) error {
+		stream, err := s.client(0).Stream(ctx, readStreamName)
 		if err != nil {
 			return err
 		}
@@ -222,8 +198,9 @@ func (s *readStore) stopFollower(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(s.pods, func(p *pod) bool { return p.name != leader })
-	follower := s.pods[i]
-	s.pods = slices.Delete(s.pods, i, i+1)
-	return follower.kill()
+	i := slices.IndexFunc(s.replicas, func(r readReplica) bool { return s.cluster.Node(r.server).Name != leader })
+	follower := s.replicas[i]
+	s.replicas = slices.Delete(s.replicas, i, i+1)
+	follower.js.Conn().Close()
+	return s.cluster.Node(follower.server).Kill(ctx)
 }

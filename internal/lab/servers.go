@@ -32,6 +32,8 @@ type clusterSpec struct {
 	proxied       bool // routes pass through a proxy that can partition them
 	peersInMemory bool // only server 0 has a simulated volume, which saves CPU time
 	pooled        bool // all servers store on the volume of server 0
+	// settings are those with which the first servers start. The memory limit of the workload overrides that of server 0.
+	settings []serverSettings
 }
 
 // cluster is a running clusterSpec.
@@ -80,8 +82,13 @@ func (c *cluster) start(ctx context.Context, natsServer string, spec clusterSpec
 		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
 		Profiled: spec.profiled,
 	}
+	for i, settings := range spec.settings {
+		if err := c.configure(i, settings); err != nil {
+			return err
+		}
+	}
 	if server.Memory > 0 {
-		if err := c.configure(0, serverSettings{memory: server.Memory, goMemLimit: server.Memory * 3 / 4}); err != nil {
+		if err := c.configure(0, limitedTo(server.Memory)); err != nil {
 			return err
 		}
 	}
@@ -159,6 +166,19 @@ func serverName(i int) string { return fmt.Sprintf("nats-%d", i) }
 
 // store returns the store directory of server i.
 func (c *cluster) store(i int) string { return filepath.Join(c.mounts[i], serverName(i)) }
+
+// blockSizes returns the sizes of the block files of a server's streams.
+func (c *cluster) blockSizes(server int) (sizes []int64) {
+	pattern := filepath.Join(c.store(server), "jetstream", "*", "streams", "*", "msgs", "*.blk")
+	paths, _ := filepath.Glob(pattern) // the pattern is valid
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err == nil { // the server may have removed the block
+			sizes = append(sizes, info.Size())
+		}
+	}
+	return sizes
+}
 
 // servers returns the indexes of all servers.
 func (c *cluster) servers() (indexes []int) {
