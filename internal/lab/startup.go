@@ -29,7 +29,12 @@ type startupCase struct {
 	cpuBound bool
 	// eitherBound is set if it depends on the machine whether the CPUs or the volume set the time.
 	eitherBound bool
+	// turnovers is how often each value of a KV bucket is replaced on average, in random order, before the stop.
+	turnovers int64
 }
+
+// oldBucket is the workload of a KV bucket whose blocks are sparse and compacted after its turnovers.
+const oldBucket = `streams: [{replicas: 1, rate: 1, size: 100, keys: 400000, config: {max_msgs_per_subject: 1, duplicate_window: 1s}}]`
 
 var startupCases = []startupCase{
 	{
@@ -51,6 +56,14 @@ var startupCases = []startupCase{
 	{
 		name: "fast disk, crash, a KV bucket of 1,500,000 keys", metric: metrics.CrashRecovery, cpuBound: true,
 		workload: `streams: [{rate: 1, size: 100, keys: 1500000, config: {max_msgs_per_subject: 1, duplicate_window: 1s}}]`,
+	},
+	{
+		name: "fast disk, clean stop, an old KV bucket of 400,000 keys", metric: metrics.Startup, eitherBound: true,
+		workload: oldBucket, turnovers: 4,
+	},
+	{
+		name: "fast disk, crash, an old KV bucket of 400,000 keys", metric: metrics.CrashRecovery, cpuBound: true,
+		workload: oldBucket, turnovers: 4,
 	},
 }
 
@@ -111,23 +124,40 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 		modeled = restart.Startup
 	}
 
-	servers, err := r.startCluster(ctx, t, clusterSpec{workload: clusterLoad{Workload: run.Workload}, disk: disk})
+	spec := clusterSpec{workload: clusterLoad{Workload: run.Workload}, disk: disk}
+	if c.turnovers > 0 {
+		spec.settings = []serverSettings{agingSettings}
+	}
+	servers, err := r.startCluster(ctx, t, spec)
 	if err != nil {
 		return observation{}, err
 	}
 	defer closeInto(&err, servers)
-	if err := errors.Join(servers.publishEach(ctx, fullStream), servers.stop(ctx, 0, c.metric == metrics.Startup)); err != nil {
+	published := func(s *jsload.Stream) int64 { return (1 + c.turnovers) * fullStream(s) }
+	if err := errors.Join(servers.publishEach(ctx, published), servers.stop(ctx, 0, c.metric == metrics.Startup)); err != nil {
 		return observation{}, err
 	}
+	if err := servers.configure(0, serverSettings{}); err != nil { // ends the aging
+		return observation{}, err
+	}
+	blocks := describeBlocks(servers.blockSizes(0))
 	healthy, err := servers.restartCold(ctx, 0, c.faults, setupTimeout)
 	if err != nil {
 		return observation{}, err
 	}
 	// check leaves out the time to rejoin the cluster, which depends on an election and not on the store.
 	ready, err := lastStartTime(servers.logs[0])
-	observed := fmt.Sprintf("plan %.2f s at %.0f MB/s; check %.2f s, set by the %s; real: ready after %.2f s, healthy after %.1f s",
-		modeled, throughput/1e6, reported.Seconds, setBy(reported.CPUBound()), ready.Seconds(), healthy.Seconds())
+	observed := fmt.Sprintf("plan %.2f s at %.0f MB/s; check %.2f s, set by the %s; real: %s, ready after %.2f s, healthy after %.1f s",
+		modeled, throughput/1e6, reported.Seconds, setBy(reported.CPUBound()), blocks, ready.Seconds(), healthy.Seconds())
 	return observation{observed, c.grade(reported, modeled, ready)}, err
+}
+
+func describeBlocks(sizes []int64) string {
+	var total int64
+	for _, size := range sizes {
+		total += size
+	}
+	return fmt.Sprintf("%d MiB in %d blocks", total>>20, len(sizes))
 }
 
 // grade compares the reported time, what sets it, and the modeled seconds with the time until a real server was ready.
