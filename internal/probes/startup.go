@@ -20,7 +20,7 @@ import (
 //   - opening the streams, consumers and Raft groups
 //   - reading the index of the keys
 //   - reading the messages in the duplicate window
-//   - after a crash, reading every block to rebuild the index
+//   - after a crash, reading every block to rebuild the index, and deleting the replaced values of KV buckets again
 //
 // It repeats the parts with a warm cache, which shows whether the volume or the CPUs set the time. If the
 // size of the store is unknown, it measures neither the crash recovery nor the full scan of a stream.
@@ -138,7 +138,7 @@ func keyIndexes(w workload.Workload) []sampleGroup {
 		g.Size = 1
 		g.Config = workload.StreamConfig{}
 		g.Stored = units.Size(int64(g.Keys) * g.RecordSize())
-		groups = append(groups, sampleGroup{g, float64(g.Stored)})
+		groups = append(groups, sampleGroup{StreamGroup: g, bytes: float64(g.Stored)})
 	}
 	return groups
 }
@@ -148,7 +148,7 @@ func keyIndexes(w workload.Workload) []sampleGroup {
 func duplicateWindows(w workload.Workload) []sampleGroup {
 	var groups []sampleGroup
 	for _, g := range w.Streams {
-		groups = append(groups, sampleGroup{g, g.WindowBytes(w.Server.BlockSize(g))})
+		groups = append(groups, sampleGroup{StreamGroup: g, bytes: g.WindowBytes(w.Server.BlockSize(g))})
 	}
 	return groups
 }
@@ -159,6 +159,7 @@ func wholeStores(w workload.Workload) []sampleGroup {
 	groups := duplicateWindows(w)
 	for i, g := range groups {
 		groups[i].bytes = max(float64(g.StoreSize()), g.bytes)
+		groups[i].oldBucket = g.History() > 0
 	}
 	return groups
 }
@@ -173,7 +174,7 @@ func largestStream(w workload.Workload) sampleGroup {
 			stream.Count = 1
 			stream.Stored = groupSize / units.Size(g.Count)
 			stream.Keys = (g.EffectiveKeys() + g.Count - 1) / g.Count // rounded up
-			largest = sampleGroup{stream, bytes}
+			largest = sampleGroup{StreamGroup: stream, bytes: bytes}
 		}
 	}
 	return largest

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -55,6 +56,9 @@ func storeSampleFootprint(w workload.Workload) Footprint {
 type sampleGroup struct {
 	workload.StreamGroup
 	bytes float64
+	// oldBucket is set if the bytes include the replaced values of a KV bucket. nats-server does not record their
+	// deletion in the blocks, so after a crash it finds them again and deletes them one by one.
+	oldBucket bool
 }
 
 // sampleGroupBytes returns the bytes of all groups.
@@ -200,7 +204,7 @@ func (s *storeSampler) build(
 		for range streams {
 			bytesPerStream := fraction * g.bytes / float64(streams)
 			messages := int64(math.Ceil(bytesPerStream / float64(g.RecordSize())))
-			store, err := s.buildStore(ctx, streamName(len(stores)), g.StreamGroup, messages)
+			store, err := s.buildStore(ctx, streamName(len(stores)), g, messages)
 			if err != nil {
 				return nil, 0, err
 			}
@@ -211,44 +215,79 @@ func (s *storeSampler) build(
 	return stores, bytes, nil
 }
 
-// buildStore creates, fills and closes a store that has the block size, the message size and the messages per
-// key of g. If g has no keys or its size is unknown, all messages share one subject.
-func (s *storeSampler) buildStore(
-	ctx context.Context, name string, g workload.StreamGroup, messages int64,
-) (sampleStore, error) {
-	messagesPerKey := messages
-	if size, known := g.FullSize(); known && g.EffectiveKeys() > 0 {
-		groupMessages := int64(size) / g.RecordSize()
-		messagesPerKey = max(1, groupMessages/int64(g.EffectiveKeys()))
+// buildStore creates, fills and closes a store that has the block size and the message size of g.
+func (s *storeSampler) buildStore(ctx context.Context, name string, g sampleGroup, messages int64) (sampleStore, error) {
+	blockSize := s.server.BlockSize(g.StreamGroup)
+	keys := keysInTurn(g.StreamGroup, messages)
+	// With larger values, the deletions take little time compared with reading the blocks.
+	if g.oldBucket && blockSize/g.RecordSize() >= 2*replacementCycle {
+		keys = replacedKeys(messages)
 	}
 	config := natsfs.StoreConfig{
 		Name:        name,
 		Subjects:    []string{subjectPrefix + ".>"},
-		BlockSize:   uint64(s.server.BlockSize(g)),
+		BlockSize:   uint64(blockSize),
 		Compression: natsfs.Compression(g.Config.Compression),
 		Cipher:      natsfs.Cipher(s.server.Cipher),
 		Key:         s.key,
 		AsyncFlush:  true,
 	}
-	if g.Config.MaxMsgsPerSubject > 0 {
-		config.PerSubject = int(messagesPerKey)
-	}
-	sample := sampleStore{dir: filepath.Join(s.dir, name), config: config}
-	store, err := natsfs.OpenStore(sample.dir, config)
+	sample := sampleStore{dir: filepath.Join(s.dir, name), config: config, messages: uint64(keys.kept)}
+	sample.config.PerSubject = keys.limit
+	store, err := natsfs.OpenStore(sample.dir, config) // without the limit, so that the recovery does the deleting
 	if err != nil {
 		return sample, err
 	}
-	keys := (messages + messagesPerKey - 1) / messagesPerKey // rounded up
-	err = fillKeysInTurn(ctx, store, messages, keys, g.Size)
-	sample.messages = store.State().Msgs
+	err = fillKeys(ctx, store, messages, keys, g.Size)
 	return sample, errors.Join(err, store.Close())
 }
 
-// fillKeysInTurn stores messages of the given size, whose subjects cycle through a number of keys.
-func fillKeysInTurn(ctx context.Context, store *natsfs.Store, messages, keys int64, size units.Size) error {
+// sampleKeys assigns the messages of a sample to their keys.
+type sampleKeys struct {
+	of    func(message int64) int64
+	limit int   // max_msgs_per_subject; 0 is unlimited
+	kept  int64 // the messages that the limit leaves
+}
+
+// keysInTurn cycles through as many keys as give each the messages per key of g. If g has no keys or its size is
+// unknown, all messages share one key.
+func keysInTurn(g workload.StreamGroup, messages int64) sampleKeys {
+	messagesPerKey := messages
+	if size, known := g.FullSize(); known && g.EffectiveKeys() > 0 {
+		groupMessages := int64(size) / g.RecordSize()
+		messagesPerKey = max(1, groupMessages/int64(g.EffectiveKeys()))
+	}
+	count := (messages + messagesPerKey - 1) / messagesPerKey // rounded up
+	keys := sampleKeys{of: func(message int64) int64 { return message % count }, kept: messages}
+	if g.Config.MaxMsgsPerSubject > 0 {
+		keys.limit = int(messagesPerKey)
+	}
+	return keys
+}
+
+// A server compacts a block once over half of it is replaced. The sample of an old bucket stays just short of that, which
+// is the most work for a recovery and leaves the blocks unchanged for the next pass. In each cycle of messages, seven
+// keys are written twice and the eighth once.
+const (
+	replacementCycle = 15
+	keysPerCycle     = 8
+)
+
+// replacedKeys returns the keys of an old bucket, in random order. Each value of a history counts as a key of its own.
+func replacedKeys(messages int64) sampleKeys {
+	position := func(message int64) int64 {
+		return message/replacementCycle*keysPerCycle + message%replacementCycle/2
+	}
+	count := position(messages-1) + 1
+	order := rand.Perm(int(count))
+	return sampleKeys{of: func(message int64) int64 { return int64(order[position(message)]) }, limit: 1, kept: count}
+}
+
+// fillKeys stores messages of the given size under their keys.
+func fillKeys(ctx context.Context, store *natsfs.Store, messages int64, keys sampleKeys, size units.Size) error {
 	payloads := natsfs.NewPayloadPool(int64(size))
 	for n := range messages {
-		subject := subjectPrefix + "." + strconv.FormatInt(n%keys, 10)
+		subject := subjectPrefix + "." + strconv.FormatInt(keys.of(n), 10)
 		if _, err := payloads.StoreMsg(store, subject); err != nil {
 			return err
 		}

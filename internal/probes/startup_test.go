@@ -1,7 +1,9 @@
 package probes
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"storebench/internal/nats/natsfs"
@@ -16,7 +18,7 @@ func TestSampleMirrorsGroups(t *testing.T) {
 	events := group{Count: 1, Size: 936, Stored: 3e9}
 	bucket := group{Count: 1, Size: 36, Keys: 5e6, Config: workload.StreamConfig{MaxMsgsPerSubject: 2}}
 	s := &storeSampler{dir: t.TempDir(), server: w.Server, key: natsfs.NewKey()}
-	stores, bytes, err := s.build(t.Context(), []sampleGroup{{events, 3e9}, {bucket, 1e9}}, 1.0/4000)
+	stores, bytes, err := s.build(t.Context(), []sampleGroup{{StreamGroup: events, bytes: 3e9}, {StreamGroup: bucket, bytes: 1e9}}, 1.0/4000)
 	if err != nil || len(stores) != 2 || bytes != 1e6 {
 		t.Fatalf("%d stores of %v bytes, error %v; want 2 of 1 MB", len(stores), bytes, err)
 	}
@@ -37,4 +39,50 @@ func TestSampleMirrorsGroups(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// Every recovery of a bucket's sample has replaced values to delete, unless deleting them would change the blocks that
+// the next pass reads.
+func TestSampleOfOldBucket(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		bucket       group
+		stored, kept uint64
+	}{
+		"small values": {group{Size: 9936, Config: workload.StreamConfig{MaxMsgsPerSubject: 1}}, 1500, 800},
+		"a history":    {group{Size: 9936, Config: workload.StreamConfig{MaxMsgsPerSubject: 5}}, 1500, 800},
+		"large values": {group{Size: 999_936, Config: workload.StreamConfig{MaxMsgsPerSubject: 1}}, 15, 15},
+		"no limit":     {group{Size: 9936, Stored: 1e9}, 1500, 1500},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tt.bucket.Count = 1
+			tt.bucket.Keys = 100_000
+			groups := wholeStores(workload.Workload{Streams: []group{tt.bucket}})
+			s := &storeSampler{dir: t.TempDir()}
+			sample, err := s.buildStore(t.Context(), "KV", groups[0], int64(tt.stored))
+			if err != nil || sample.messages != tt.kept {
+				t.Fatalf("the sample keeps %d of %d messages, error %v; want %d", sample.messages, tt.stored, err, tt.kept)
+			}
+			before := blockSizesOf(t, sample)
+			if err := openCrashed(sample); err != nil { // it verifies the number of messages
+				t.Fatal(err)
+			}
+			if after := blockSizesOf(t, sample); len(before) < 2 || !slices.Equal(before, after) {
+				t.Errorf("a recovery changed the sizes of the blocks from %v to %v", before, after)
+			}
+		})
+	}
+}
+
+func blockSizesOf(t *testing.T, s sampleStore) (sizes []int64) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(s.dir, "msgs", "*.blk")) // the pattern is valid
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sizes = append(sizes, info.Size())
+	}
+	return sizes
 }

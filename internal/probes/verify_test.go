@@ -115,7 +115,7 @@ func TestRecoveryFindsWrongData(t *testing.T) {
 		for name, damage := range damages {
 			t.Run(opName+"/"+name, func(t *testing.T) {
 				sampler := &storeSampler{dir: t.TempDir()}
-				store, err := sampler.buildStore(t.Context(), "S", workloadtest.OneGroup().Streams[0], 100)
+				store, err := sampler.buildStore(t.Context(), "S", sampleGroup{StreamGroup: workloadtest.OneGroup().Streams[0]}, 100)
 				requireNoError(t, err)
 				requireNoError(t, op(store))
 				damageFile(t, store.dir, "msgs/1.blk", damage)
