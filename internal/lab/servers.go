@@ -32,7 +32,7 @@ type clusterSpec struct {
 	proxied       bool // routes pass through a proxy that can partition them
 	peersInMemory bool // only server 0 has a simulated volume, which saves CPU time
 	pooled        bool // all servers store on the volume of server 0
-	// settings are those with which the first servers start. The memory limit of the workload overrides that of server 0.
+	// settings are those with which the first servers start. Without any, server 0 gets the workload's memory limit.
 	settings []serverSettings
 }
 
@@ -82,13 +82,12 @@ func (c *cluster) start(ctx context.Context, natsServer string, spec clusterSpec
 		SyncAlways: server.SyncAlways(), SyncInterval: server.SyncInterval.Period(), Cipher: server.Cipher,
 		Profiled: spec.profiled,
 	}
-	for i, settings := range spec.settings {
-		if err := c.configure(i, settings); err != nil {
-			return err
-		}
+	settings := spec.settings
+	if settings == nil && server.Memory > 0 {
+		settings = []serverSettings{limitedTo(server.Memory)}
 	}
-	if server.Memory > 0 {
-		if err := c.configure(0, limitedTo(server.Memory)); err != nil {
+	for i, s := range settings {
+		if err := c.configure(i, s); err != nil {
 			return err
 		}
 	}

@@ -137,8 +137,10 @@ func (c startupCase) run(ctx context.Context, r *runner, t trial) (_ observation
 	if err := errors.Join(servers.publishEach(ctx, published), servers.stop(ctx, 0, c.metric == metrics.Startup)); err != nil {
 		return observation{}, err
 	}
-	if err := servers.configure(0, serverSettings{}); err != nil { // ends the aging
-		return observation{}, err
+	if c.turnovers > 0 {
+		if err := servers.configure(0, limitedTo(run.Workload.Server.Memory)); err != nil { // ends the aging
+			return observation{}, err
+		}
 	}
 	blocks := describeBlocks(servers.blockSizes(0))
 	healthy, err := servers.restartCold(ctx, 0, c.faults, setupTimeout)
