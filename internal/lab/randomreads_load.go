@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"storebench/internal/probes/load"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/sys/sampling"
 )
@@ -91,16 +92,16 @@ func (s *readStore) measure(ctx context.Context, duration time.Duration) (readOu
 
 // observeLoad sends the load, and observes the first server meanwhile.
 func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (readOutcome, error) {
-	p := s.pods[0]
-	total := sampling.StartSampler(p.disk.Device())
+	server := s.replicas[0].server
+	total := sampling.StartSampler(s.cluster.volumes[server].Device())
 	var samples []readSample
 	var sampling errgroup.Group
 	sampling.Go(func() (err error) {
-		samples, err = sampleReads(ctx, p, duration)
+		samples, err = s.cluster.sampleReads(ctx, server, duration)
 		return err
 	})
 	result, err := s.sendLoad(ctx, duration)
-	if err := errors.Join(err, sampling.Wait(), p.sync()); err != nil {
+	if err := errors.Join(err, sampling.Wait(), s.sync()); err != nil {
 		return result, err
 	}
 	device := total.Stop().Device
@@ -109,7 +110,7 @@ func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (re
 	}
 	result.Case = s.readCase
 	result.Samples = samples
-	result.BlockSizes = p.blockSizes()
+	result.BlockSizes = s.cluster.blockSizes(server)
 	result.WriteThroughput = float64(device.WrittenBytes) / duration.Seconds()
 	for _, sample := range samples {
 		result.ReadThroughput += float64(sample.ReadBytes) / duration.Seconds()
@@ -119,8 +120,8 @@ func (s *readStore) observeLoad(ctx context.Context, duration time.Duration) (re
 
 var errNoCounters = errors.New("the device has no counters")
 
-func sampleReads(ctx context.Context, p *pod, duration time.Duration) (samples []readSample, _ error) {
-	sampler := sampling.StartSampler(p.disk.Device())
+func (c *cluster) sampleReads(ctx context.Context, server int, duration time.Duration) (samples []readSample, _ error) {
+	sampler := sampling.StartSampler(c.volumes[server].Device())
 	start := time.Now()
 	for due := time.Second; due <= duration; due += time.Second {
 		if err := sleep(ctx, due-time.Since(start)); err != nil {
@@ -130,7 +131,7 @@ func sampleReads(ctx context.Context, p *pod, duration time.Duration) (samples [
 		if stats.Device == nil {
 			return nil, errNoCounters
 		}
-		memory, err := p.memory()
+		memory, err := c.cgroupMemory(server)
 		if err != nil {
 			return nil, err
 		}
@@ -150,7 +151,7 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 	consumeRate := 0
 	if s.Kind == workload.KindWorkQueue {
 		var err error
-		consumer, err = s.pods[0].js.CreateConsumer(ctx, readStreamName, jetstream.ConsumerConfig{Durable: "worker"})
+		consumer, err = s.client(0).CreateConsumer(ctx, readStreamName, jetstream.ConsumerConfig{Durable: "worker"})
 		if err != nil {
 			return readOutcome{}, err
 		}
@@ -176,19 +177,22 @@ func (s *readStore) sendLoad(ctx context.Context, duration time.Duration) (readO
 	}
 	var publishes, gets, fetches []timedRequest
 	var loops sync.WaitGroup
-	loops.Go(func() { publishes = openLoop(ctx, s.Rate, duration, publish) })
-	loops.Go(func() { gets = openLoop(ctx, s.GetRate, duration, get) })
-	loops.Go(func() { fetches = openLoop(ctx, consumeRate, duration, consume) })
+	loops.Go(func() { publishes = timeRequests(ctx, s.Rate, duration, publish) })
+	loops.Go(func() { gets = timeRequests(ctx, s.GetRate, duration, get) })
+	loops.Go(func() { fetches = timeRequests(ctx, consumeRate, duration, consume) })
 	loops.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return readOutcome{}, err
+	}
 
 	result, err := summarizeRequests(slices.Concat(publishes, gets, fetches))
 	result.MaxAck = maxLatency(publishes).Seconds()
 	result.MaxGet = maxLatency(gets).Seconds()
-	return result, errors.Join(context.Cause(ctx), err)
+	return result, err
 }
 
 // client returns the client for request n. A server answers the direct gets of its own clients, so they take turns.
-func (s *readStore) client(n int) jetstream.JetStream { return s.pods[n%len(s.pods)].js }
+func (s *readStore) client(n int) jetstream.JetStream { return s.replicas[n%len(s.replicas)].js }
 
 // get sends a direct get for a random key, or for a random sequence of a stream that has deleted so many messages.
 func (s *readStore) get(ctx context.Context, conn *nats.Conn, deleted int) error {
@@ -217,22 +221,18 @@ type timedRequest struct {
 	err          error
 }
 
-// openLoop calls send at a fixed rate, whether or not earlier calls have returned, and waits for all of them.
-func openLoop(ctx context.Context, rate int, duration time.Duration, send func(n int) error) []timedRequest {
+// timeRequests calls send at a fixed rate, and waits for all calls. Each has its own worker, because a request stays
+// open beyond its timeout.
+func timeRequests(ctx context.Context, rate int, duration time.Duration, send func(n int) error) []timedRequest {
+	duration = duration.Truncate(time.Second)
 	requests := make([]timedRequest, rate*int(duration.Seconds()))
+	config := load.Config{Workers: len(requests), Pacer: load.Open{Rate: float64(rate)}, Duration: duration, CountOnly: true}
 	start := time.Now()
-	var pending sync.WaitGroup
-	for n := range requests {
-		due := time.Duration(n) * time.Second / time.Duration(rate)
-		if sleep(ctx, due-time.Since(start)) != nil {
-			break
-		}
-		pending.Go(func() {
-			err := send(n)
-			requests[n] = timedRequest{due, time.Since(start) - due, err}
-		})
-	}
-	pending.Wait()
+	_, _ = load.RunRequests(ctx, config, func(n int64, due time.Time) error { // it fails without requests, or if ctx ends
+		err := send(int(n))
+		requests[n] = timedRequest{due.Sub(start), time.Since(due), err}
+		return nil // a worker would stop after repeated errors
+	})
 	return requests
 }
 
