@@ -71,7 +71,7 @@ var stepKinds = []stepKind{
 	{name: "write-full-state-stall", probe: stallProbe, full: rounds{3, 700 * ms, 0}},
 	{
 		name: "workload", probe: func(r Request) probes.Probe { return &probes.Workload{Emulation: emulationOf(r)} },
-		full: rounds{1, 30 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
+		full: rounds{1, 33 * time.Second, 0}, quick: rounds{1, 8 * time.Second, 0},
 		soak: rounds{60, 45 * time.Second, 0}, setup: emulationSetup,
 	},
 	{

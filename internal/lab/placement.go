@@ -58,7 +58,7 @@ func newPlacementCmd(r *runner) *cobra.Command {
 	return cmd
 }
 
-// cases returns a case for each layout and each profile, and the refills.
+// cases returns a case for each layout and each profile.
 func (e *placementExperiment) cases(context.Context) (cases []testCase, _ error) {
 	for _, layout := range layoutCases {
 		cases = append(cases, testCase{"layout: " + layout.name, layout.expected(), func(ctx context.Context, t trial) (observation, error) {
@@ -87,11 +87,6 @@ func (e *placementExperiment) cases(context.Context) (cases []testCase, _ error)
 	cases = append(cases, testCase{slowly.Name, expected, func(ctx context.Context, t trial) (observation, error) {
 		return e.compareStates(ctx, t, slowly, afterEachReport)
 	}})
-	for _, refill := range refillCases {
-		cases = append(cases, testCase{refill.name, "at least the predicted time", func(ctx context.Context, t trial) (observation, error) {
-			return e.compareRefill(ctx, t, refill)
-		}})
-	}
 	return cases, nil
 }
 

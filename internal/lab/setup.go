@@ -40,8 +40,9 @@ type shape struct {
 	streams, consumers, keys  int
 	rate                      int // msg/s
 	size                      units.Size
-	stored                    units.Size // 0 leaves the size of the streams open
-	version                   string     // of nats-server; empty is the linked one
+	stored                    units.Size     // 0 leaves the size of the streams open
+	settings                  serverSettings // of every server; only the experiments on recovery have any
+	version                   string         // of nats-server; empty is the linked one
 	r1, encrypted, syncAlways bool
 }
 
@@ -60,6 +61,7 @@ func (s shape) String() string {
 	add(s.version != "", s.version)
 	add(s.encrypted, "encrypted")
 	add(s.syncAlways, "sync always")
+	add(s.settings != serverSettings{}, s.settings.String())
 	return strings.Join(parts, ", ")
 }
 
@@ -86,6 +88,8 @@ func (s shape) workload() workload.Workload {
 	}
 	w := workload.Workload{Streams: []workload.StreamGroup{g}}
 	w.Server.Version = s.version
+	w.Server.Memory = s.settings.memory
+	w.Server.GoMemLimit = s.settings.goMemLimit
 	if s.encrypted {
 		w.Server.Cipher = workload.CipherAES
 	}

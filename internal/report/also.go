@@ -44,6 +44,11 @@ func (p problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 	given := []string{p.remedy}
 	var notMeasured []string
 	for _, same := range results.GroupBy(others, otherProblem.key) {
+		// A run that has failed does not go on to decide whether a warning is a failure too.
+		isFault := func(o otherProblem) bool { return o.IsFault() }
+		if i := slices.IndexFunc(same, isFault); i > 0 && leading.Outcome == evaluate.Failed {
+			same = same[i:]
+		}
 		o := same[0]
 		p.alsoTitles = append(p.alsoTitles, findingTitle(o.Finding))
 		if o.IsThreshold() && o.Value == nil {
@@ -54,7 +59,8 @@ func (p problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 		text := summarizeProblem(same, described.Headline, volumes)
 		// A hang or an I/O error explains slow operations, and a faster volume is no fix for it.
 		followsIncident := leading.Incident != nil && leading.IsFault() && o.IsThreshold()
-		if o.IsFault() && !o.isFixed && !followsIncident && !slices.Contains(given, described.remedy) {
+		isFixed := o.isFixed || leading.Rule == evaluate.RuleMemory && joinsVolumeFix(o.volume.Run, o.Finding)
+		if o.IsFault() && !isFixed && !followsIncident && !slices.Contains(given, described.remedy) {
 			text = sentences(text, described.remedy)
 			given = append(given, described.remedy)
 		}

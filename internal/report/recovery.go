@@ -4,6 +4,7 @@ package report
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"storebench/internal/profiles/workload"
@@ -100,15 +101,17 @@ container:
     startupProbe: {failureThreshold: %d}
 podTemplate:
   merge:
-    spec: {terminationGracePeriodSeconds: %d}`, pod.GoMemLimit/mib, pod.MemoryLimit/mib, pod.FailureThreshold, pod.GracePeriod)
+    spec: {terminationGracePeriodSeconds: %d}`, pod.GoMemLimit/mib, math.Ceil(pod.MemoryLimit/mib), pod.FailureThreshold, pod.GracePeriod)
 }
 
-// memoryFix returns the fix for too little memory. A faster volume takes more, so it allows for the one that removes the
+// memoryFix returns the fix for too little memory. A faster volume takes more, so it includes the one that removes the
 // other problems.
 func memoryFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) string {
 	forVolume := slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joinsVolumeFix(run, p) })
 	if len(forVolume) == 0 {
 		return evaluate.FixOf(run, f)
 	}
-	return evaluate.MemoryFix(run, f, capacity.FixFor(run, forVolume...).Required.Throughput.Required)
+	memory := evaluate.MemoryFix(run, f, capacity.FixFor(run, forVolume...).Required.Throughput.Required)
+	volume, _ := usualFix(run, forVolume[0], problems)
+	return memory + ". Also " + volume
 }

@@ -9,7 +9,7 @@ workload:
   server:
     cipher: chacha
     max_concurrent_io: 4 # that server's default was 4 to 16, by its CPU count
-duration: 66s
+duration: 69s
 steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster, write-full-state-stall]
 thresholds:

@@ -2,7 +2,7 @@
 name: raft
 version: 16 # of all built-in profiles
 description: >-
-  Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 30 s, then a failover
+  Runs 4 full, replicated streams at 1,000 msg/s with 43 consumers for 33 s, then a failover
   and a catch-up under that load, a cold start and a real three-server cluster. It fails on what
   breaks nats-server and warns where a healthy volume does better. About 60 s.
 workload:
@@ -12,7 +12,7 @@ workload:
       size: 1KiB
       replicas: 3
       consumers: [{count: 43}]
-duration: 63s
+duration: 66s
 steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, cluster]
 thresholds:
@@ -37,7 +37,9 @@ thresholds:
       behind a long queue without writeback throttling.
   - fail: replacement_wait < 5s
     when: replicated
-    source: Clients time out after 5 s. See recovery.csv.
+    source: >-
+      Clients time out after 5 s. The model has the worst case, in which one server leads all streams. Real publishes
+      timed out with 32 streams on 60 MB/s, where it gives 8 s.
   - fail: io_stall.max < 2s
     source: >-
       In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns at 2 s (readLoopReport in
@@ -100,7 +102,9 @@ thresholds:
       1.5 s at shares from 20% to 90%, except where an unthrottled control was slow too. KV puts took up to 2.2 s.
   - warn: replacement_wait < 2s
     when: replicated
-    source: A PASS promises acks within 2 s. See recovery.csv.
+    source: >-
+      A PASS promises acks within 2 s. Real acks took up to 3.8 s with 32 streams on 125 MB/s, and 2.9 s with 4 streams
+      on 40 MB/s. The model gives 3.9 and 3.2 s.
   - warn: get.max < 1s
     when: gets
     source: >-

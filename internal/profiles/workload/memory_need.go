@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"storebench/internal/text/units"
 	"storebench/internal/upstream"
 )
 
@@ -27,19 +28,13 @@ func (m *MemoryLimits) raiseTo(other MemoryLimits) {
 	m.WithoutGoMemLimit = max(m.WithoutGoMemLimit, roundUpMemory(other.WithoutGoMemLimit))
 }
 
-// roundUpMemory rounds bytes up to a size that people would set: a multiple of 128 MiB, from 1 GiB of 256 MiB, from
-// 2 GiB of 512 MiB, and from 8 GiB of 1 GiB.
+// roundUpMemory rounds bytes up to what reports print: a multiple of 128 MiB, and from 1 GiB two digits of GiB.
 func roundUpMemory(bytes float64) float64 {
-	step := float64(128 << 20)
-	switch {
-	case bytes > 8<<30:
-		step = 1 << 30
-	case bytes > 2<<30:
-		step = 512 << 20
-	case bytes > 1<<30:
-		step = 256 << 20
+	const step, gib, digits = 128 << 20, 1 << 30, 2
+	if bytes <= gib {
+		return math.Ceil(bytes/step) * step
 	}
-	return math.Ceil(bytes/step) * step
+	return math.Floor(units.RoundUp(bytes/gib, digits) * gib)
 }
 
 // MemoryNeed is the memory that a server needs. It leaves out the page cache for gets and KV puts; see RequiredMemory.
