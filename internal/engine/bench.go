@@ -136,7 +136,7 @@ var benchProbes = []benchProbe{
 	{
 		"catchup", metrics.CatchupTime, inputsOfWorkload | InputCluster,
 		func(w workload.Workload, _ results.Settings) probes.Probe {
-			return &probes.Catchup{Workload: w, StreamSize: cmp.Or(w.Stored(), benchStored)}
+			return &probes.Catchup{Workload: w, DefaultStored: benchStored, MaxStored: cmp.Or(w.Stored(), benchStored)}
 		},
 	},
 }

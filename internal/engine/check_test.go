@@ -240,7 +240,7 @@ func TestMinVolumeSize(t *testing.T) {
 	c := mustPrepare(t, newRequest(t, "incident-catchup"))
 	full := stepNamed(t, c.Steps, "catchup").Probe.Info().Footprint.Bytes
 	size, err := c.MinVolumeSize()
-	if err != nil || full < int64(outageStreamSize) || size <= 0 || size > 2<<30 {
+	if err != nil || full < int64(workload.OutageStored) || size <= 0 || size > 2<<30 {
 		t.Errorf("the volume needs %.0f bytes, and the whole stream %d; error %v", size, full, err)
 	}
 }

@@ -3,7 +3,6 @@ package probes
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"storebench/internal/nats/jsload"
@@ -14,29 +13,37 @@ import (
 	"storebench/internal/text/units"
 )
 
-// Catchup wipes the store of the server on the volume, and lets it rejoin its group while the others serve
-// clients. It measures the time to catch up and the memory that each server needs.
+// Catchup wipes the store of the server on the volume, and lets it rejoin its groups while the others serve
+// clients. It measures the time until that server has written the streams to the volume, and the memory that each
+// server needs.
 //
-// It runs one stream, with the messages and the pull consumers of the workload's busiest group. Each
-// consumer reads the whole stream from its start. The servers inherit GOMEMLIMIT and GOGC.
+// It runs the workload's replicated streams; see workload.Workload.CatchupLoad. Each consumer pulls its whole stream
+// from the start. The servers inherit GOMEMLIMIT and GOGC.
 //
-// The server on the volume is the target. The witness, which stores on tmpfs, leads the stream. A round has
+// The server on the volume is the target. The witness, which stores on tmpfs, leads the streams. A round has
 // these phases:
 //
-//	stream   | fill half | fill the rest | snapshot | baseline load | load during the catch-up |
-//	target   | running   | killed and wiped                         | rejoins and catches up   |
+//	streams  | fill half | fill the rest | snapshot | baseline load | load during the catch-up |           |
+//	target   | running   | killed and wiped                         | rejoins and catches up   | last sync |
 type Catchup struct {
-	Workload   workload.Workload
-	StreamSize units.Size // bytes in the stream when the server rejoins
+	Workload workload.Workload
+	// DefaultStored is the size of all streams that grow without limit.
+	DefaultStored units.Size
+	// MaxStored limits the size of all streams together; 0 means no limit. Fit may set it.
+	MaxStored units.Size
 	// StartupTimeout limits the formation of the cluster; 0 means defaultStartupTimeout.
 	StartupTimeout time.Duration
+
+	// Fit sets the following two fields.
+
+	// CPUs is the number of CPUs that the load is meant for; 0 means assumedCPUs.
+	CPUs float64
+	// LimitedBy is the resource that is too small for the whole catch-up, or "".
+	LimitedBy measure.Resource
 }
 
 const (
-	// The load during a catch-up is capped, so that a round fits a few CPUs.
-	maxCatchupRate      = 50_000 // msg/s
-	maxCatchupConsumers = 200
-	// minCatchupTimeout is the timeout of a catch-up, unless the stream takes longer to fill.
+	// minCatchupTimeout is the timeout of a catch-up, unless the streams take longer to fill.
 	minCatchupTimeout = 2 * time.Minute
 	// baselineTime is how long the load runs before the server rejoins.
 	baselineTime = 3500 * time.Millisecond
@@ -48,44 +55,36 @@ const (
 // 40 MB/s.
 const minFillRate = 5 << 20
 
-// fillTimeout returns the time allowed to publish StreamSize bytes.
-func (p *Catchup) fillTimeout() time.Duration {
-	return requestTimeout + time.Duration(p.StreamSize/minFillRate)*time.Second
+// fillTimeout returns the time allowed to fill the streams of w.
+func fillTimeout(w workload.Workload) time.Duration {
+	return requestTimeout + units.FromSeconds(float64(w.Stored()/minFillRate))
 }
 
-// timeout returns the time allowed for the catch-up.
-func (p *Catchup) timeout() time.Duration { return max(minCatchupTimeout, p.fillTimeout()) }
+// catchupTimeout returns the time allowed to copy the streams of w.
+func catchupTimeout(w workload.Workload) time.Duration { return max(minCatchupTimeout, fillTimeout(w)) }
 
-// group returns the one stream to run, as a stream group. Its max_bytes is too high for it to discard a message.
-func (p *Catchup) group() workload.StreamGroup {
-	busiest := largestGroup(p.Workload, workload.StreamGroup.ByteRate)
-	g := workload.StreamGroup{
-		Count: 1, Rate: min(busiest.Rate, maxCatchupRate), Size: busiest.Size, Replicas: testcluster.Size,
-	}
-	// The limit covers the prefill, an eighth more as a margin, and all publishes until the timeout.
-	const maxPublishedBytes = 1 << 40
-	loadTime := p.timeout() + requestTimeout
-	publishedBytes := min(g.ByteRate()*loadTime.Seconds(), maxPublishedBytes)
-	g.Config.MaxBytes = p.StreamSize + p.StreamSize/8 + units.Size(publishedBytes)
-	g.Config.Compression = busiest.Config.Compression
-	if count := min(busiest.ConsumerCount(), maxCatchupConsumers); count > 0 {
-		config := workload.ConsumerConfig{AckPolicy: busiest.Consumers[0].Config.AckPolicy}
-		g.Consumers = []workload.ConsumerGroup{{Count: count, Fanout: float64(count), Config: config}}
-	}
-	return g
-}
-
-// spec returns the cluster to run. It drops sync always, with which the stream would take too long to fill.
+// spec returns the cluster to run. The max_bytes of each stream is too high for it to discard a message.
 func (p *Catchup) spec() clusterSpec {
-	server := workload.Server{Cipher: p.Workload.Server.Cipher, Semaphore: p.Workload.Server.Semaphore}
-	w := workload.Workload{Server: server, Streams: []workload.StreamGroup{p.group()}}
+	w := p.load()
+	loadTime := catchupTimeout(w) + requestTimeout
+	for i := range w.Streams {
+		g := &w.Streams[i]
+		// The limit covers the prefill, an eighth more as a margin, and all publishes until the timeout.
+		const maxPublishedBytes = 1 << 40
+		publishedBytes := min(g.ByteRate()*loadTime.Seconds(), maxPublishedBytes)
+		groupBytes := g.Stored + g.Stored/8 + units.Size(publishedBytes)
+		// Each of the two fills and the two loads rounds a stream up to whole messages.
+		rounding := 4 * units.Size(g.RecordSize())
+		g.Config.MaxBytes = groupBytes/units.Size(g.Count) + rounding
+	}
 	return clusterSpec{Workload: w, startupTimeout: cmp.Or(p.StartupTimeout, defaultStartupTimeout)}
 }
 
 // Info implements Probe.
 func (p *Catchup) Info() Info {
 	spec := p.spec()
-	fillTime := 2 * p.fillTimeout() // each half of the fill has its own timeout
+	fillTime := 2 * fillTimeout(spec.Workload) // each half of the fill has its own timeout
+	setupTime := fillTime + jsload.CreateTimeout(spec.ConsumerCount())
 	return spec.info(Info{
 		Metrics: []metrics.Metric{
 			metrics.CatchupTime, metrics.CatchupMemory, metrics.CatchupMissing, metrics.CatchupErrors,
@@ -93,8 +92,9 @@ func (p *Catchup) Info() Info {
 		},
 		Footprint:    spec.fullFootprint(),
 		Load:         &spec.Workload,
-		ServerMemory: testcluster.Size * (int64(p.StreamSize) + fitServerMemory),
-		Overhead:     fillTime + p.timeout() + jsload.CreateTimeout(spec.ConsumerCount()) + 2*requestTimeout,
+		LimitedBy:    p.LimitedBy,
+		ServerMemory: testcluster.Size * (int64(spec.Stored()) + fitServerMemory),
+		Overhead:     setupTime + catchupTimeout(spec.Workload) + 2*requestTimeout + grace,
 	})
 }
 
@@ -108,7 +108,7 @@ func (p *Catchup) Run(ctx context.Context, env *Env) (measure.Rounds, error) {
 func (p *Catchup) measure(ctx context.Context, rc *raftCluster) (measure.Rounds, error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	c := &catchupRound{Catchup: p, raftCluster: rc, stream: rc.layout.Streams[0]}
+	c := newCatchupRound(rc)
 	c.monitor = startMemoryMonitor(ctx, rc.cluster, rc.env.FreeMemory, abort)
 	err := c.run(ctx)
 	c.monitor.stop()
@@ -116,44 +116,9 @@ func (p *Catchup) measure(ctx context.Context, rc *raftCluster) (measure.Rounds,
 		return nil, err
 	}
 	c.monitor.addMeasurements(c.round)
+	// A benchmark does not call Fit, whose caveat would say this.
+	if reduction := p.describeReduction(); reduction != "" && p.LimitedBy == "" {
+		c.round.Warnings = append(c.round.Warnings, reduction)
+	}
 	return measure.Rounds{*c.round}, err
-}
-
-// The cost model of a round: each server needs the stream's size plus fitServerMemory, and it
-// takes fitOverhead plus the stream's size at fitSpeed bytes/s.
-const (
-	fitServerMemory  = 300 << 20
-	fitSpeed         = 10 << 20
-	fitOverhead      = 25 * time.Second
-	fitMinStreamSize = 16 << 20
-)
-
-// EstimatedTime returns about how long a round takes on two CPUs.
-func (p *Catchup) EstimatedTime() time.Duration {
-	return fitOverhead + time.Duration(p.StreamSize/fitSpeed)*time.Second
-}
-
-// Fit implements Fitter. It shrinks the stream until the round is within limits.
-func (p *Catchup) Fit(limits Limits) string {
-	requested := p.StreamSize
-	for p.StreamSize > fitMinStreamSize && !p.fits(limits) {
-		const mib = 1 << 20
-		smaller := p.StreamSize * 9 / 10
-		p.StreamSize = max(fitMinStreamSize, smaller/mib*mib) // in whole MiB
-	}
-	if p.StreamSize == requested {
-		return ""
-	}
-	return fmt.Sprintf("stream reduced to %s from %s to fit memory, free space and --duration; "+
-		"a larger one needs more time and memory", p.StreamSize.Human(), requested.Human())
-}
-
-// fits reports whether the estimated space, memory and time of a round are within limits.
-func (p *Catchup) fits(limits Limits) bool {
-	info := p.Info()
-	fitsVolume := info.Footprint.Bytes <= limits.Volume
-	fitsMemory := limits.Memory == 0 || info.TotalMemory(limits.ServersInMemory) <= limits.Memory
-	fitsPeers := limits.PeerSpace == 0 || info.PeerFootprint.Bytes <= limits.PeerSpace
-	fitsTime := p.EstimatedTime() <= limits.Time
-	return fitsVolume && fitsMemory && fitsPeers && fitsTime
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"storebench/internal/probes"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/results/measure"
 	"storebench/internal/testutil/workloadtest"
 )
 
@@ -20,45 +22,79 @@ func TestCatchupStopsWhenMemoryIsLow(t *testing.T) {
 	}
 }
 
-// The stream shrinks to the tightest limit.
+// The catch-up shrinks to the tightest limit, and names it.
 func TestCatchupFits(t *testing.T) {
 	const huge = 1 << 50
 	ample := probes.Limits{Volume: huge, Memory: huge, ServersInMemory: 2, Time: time.Hour}
-	tests := map[string]struct {
-		change func(*probes.Limits)
-		want   string
+	for name, test := range map[string]struct {
+		streams     int
+		change      func(*probes.Limits)
+		limitedBy   measure.Resource
+		allStored   bool
+		wantStreams int
 	}{
-		"ample limits":     {func(*probes.Limits) {}, "1GiB"},
-		"memory unknown":   {func(r *probes.Limits) { r.Memory = 0 }, "1GiB"},
-		"small volume":     {func(r *probes.Limits) { r.Volume = 1 << 30 }, "smaller"},
-		"low memory":       {func(r *probes.Limits) { r.Memory = 4 << 30 }, "smaller"},
-		"short time limit": {func(r *probes.Limits) { r.Time = time.Minute }, "smaller"},
-		"no space":         {func(r *probes.Limits) { r.Volume = 0 }, "16MiB"},
-	}
-	for name, test := range tests {
-		p, limits := &probes.Catchup{Workload: workloadtest.OneGroup(), StreamSize: 1 << 30}, ample
+		"ample limits":          {4, func(*probes.Limits) {}, "", true, 4},
+		"memory unknown":        {4, func(l *probes.Limits) { l.Memory = 0 }, "", true, 4},
+		"small volume":          {4, func(l *probes.Limits) { l.Volume = 1 << 30 }, measure.ResourceSpace, false, 4},
+		"low memory":            {4, func(l *probes.Limits) { l.Memory = 4 << 30 }, measure.ResourceMemory, false, 4},
+		"small tmpfs":           {4, func(l *probes.Limits) { l.PeerSpace = 1 << 30 }, measure.ResourceMemory, false, 4},
+		"no time":               {4, func(l *probes.Limits) { l.Time = 0 }, measure.ResourceDuration, false, 4},
+		"no space":              {4, func(l *probes.Limits) { l.Volume = 0 }, measure.ResourceSpace, false, 1},
+		"too many streams":      {100, func(l *probes.Limits) { l.CPUs = 2 }, measure.ResourceCPUs, true, 64},
+		"CPUs for many streams": {100, func(l *probes.Limits) { l.CPUs = 4 }, "", true, 100},
+		"too many for any CPUs": {1000, func(l *probes.Limits) { l.CPUs = 64 }, measure.ResourceSetupTime, true, 256},
+		"less time than space": {4, func(l *probes.Limits) {
+			l.Volume = 1 << 30
+			l.Time = 30 * time.Second
+		}, measure.ResourceDuration, false, 4},
+	} {
+		w := workloadtest.OneGroup(func(g *group, _ *server) { g.Count = test.streams })
+		p := &probes.Catchup{Workload: w, DefaultStored: 1 << 30}
+		limits := ample
 		test.change(&limits)
 		note := p.Fit(limits)
-		got := p.StreamSize.String()
-		smaller := got != "1GiB"
-		reduced := smaller && got != "16MiB"
-		sizeMatches := got == test.want || test.want == "smaller" && reduced
-		if smaller != (note != "") || !sizeMatches {
-			t.Errorf("%s: stream size = %s, want %s; note %q", name, got, test.want, note)
+		info := p.Info()
+		allStored := info.Load.Stored() == 1<<30
+		if info.LimitedBy != test.limitedBy || allStored != test.allStored || info.Load.StreamCount() != test.wantStreams {
+			t.Errorf("%s: %s in %d streams, limited by %q", name, info.Load.Stored(), info.Load.StreamCount(), info.LimitedBy)
+		}
+		if (note == "") != (test.limitedBy == "") || info.Fraction != 0 {
+			t.Errorf("%s: note %q, and a fraction of %v", name, note, info.Fraction)
 		}
 	}
 }
 
-// A catch-up runs one replicated stream, with the messages and consumers of the group with the most bytes.
-func TestCatchupTakesBusiestGroup(t *testing.T) {
+// A catch-up runs each replicated group with its own streams, messages, rate, size and consumers.
+func TestCatchupRunsReplicatedGroups(t *testing.T) {
 	w := workloadtest.MixedGroups()
-	w.Streams[1].Rate = 200
-	load := (&probes.Catchup{Workload: w, StreamSize: 16 << 20}).Info().Load
-	g := load.Streams[0]
-	if load.StreamCount() != 1 || g.Replicas != 3 || g.Rate != 200 || g.Size != 2048 || g.ConsumerCount() != 2 {
-		t.Errorf("load = %+v, want one R3 stream like those of the group jobs", load)
+	load := (&probes.Catchup{Workload: w}).Info().Load
+	replicated := w.Streams[1:]
+	if len(load.Streams) != len(replicated) {
+		t.Fatalf("load = %+v, want the %d replicated groups", load, len(replicated))
 	}
-	if g.Config.RemovesOnAck() || g.Config.MaxBytes <= 16<<20 {
-		t.Errorf("config = %+v, want one that keeps every message", g.Config)
+	for i, want := range replicated {
+		g := load.Streams[i]
+		size, _ := want.FullSize()
+		sameLoad := g.Rate == want.Rate && g.Size == want.Size && g.ConsumerCount() == want.ConsumerCount()
+		if !sameLoad || g.Count != want.Count || g.Stored < max(1, size) {
+			t.Errorf("group = %+v, want one like %+v", g, want)
+		}
+		if g.Kind() != workload.KindStream || g.Reserved() <= g.Stored {
+			t.Errorf("%s: config = %+v, want one that keeps every message", g.Name, g.Config)
+		}
+	}
+}
+
+// In the outage, 41 consumers read all of one stream. The smallest machine runs all of them.
+func TestCatchupOfOutage(t *testing.T) {
+	w := workloadtest.OneGroup(func(g *group, _ *server) {
+		g.Count = 1
+		g.Consumers[0].Count = 41
+	})
+	p := &probes.Catchup{Workload: w, DefaultStored: workload.OutageStored}
+	note := p.Fit(probes.Limits{Volume: 1 << 40, CPUs: 1, Time: time.Hour})
+	g := p.Info().Load.Streams[0]
+	if note != "" || g.Count != 1 || g.Rate != 1000 || g.ReadersPerMessage() != 41 || g.Stored != workload.OutageStored {
+		t.Errorf("group = %+v with the note %q", g, note)
 	}
 }

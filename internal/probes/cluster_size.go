@@ -234,7 +234,11 @@ func (s clusterScale) limitAssets(w workload.Workload) {
 	if w.WaitsForFsync() {
 		maxStreams = fractionPerGroup(syncAlwaysStreamsPerCPU, maxSyncAlwaysStreams)
 	}
-	consumerFraction := fractionPerGroup(clusterConsumersPerCPU, math.MaxInt)
+	limitGroups(w, maxStreams, fractionPerGroup(clusterConsumersPerCPU, math.MaxInt))
+}
+
+// limitGroups lowers the streams of each group of w to maxStreams, and each of its consumer groups to consumerFraction.
+func limitGroups(w workload.Workload, maxStreams, consumerFraction int) {
 	for i := range w.Streams {
 		g := &w.Streams[i]
 		g.Count = min(g.Count, maxStreams)

@@ -120,7 +120,7 @@ func variants() probeVariants {
 			"large":    &probes.Startup{Workload: small(func(g *group, _ *server) { g.Size, g.Stored = 1<<20, 1<<40 })},
 		},
 		"cluster": {"defaults": cluster(nil), "sync always": cluster(always), "R1": cluster(r1)},
-		"catchup": {"defaults": &probes.Catchup{Workload: small(nil), StreamSize: 4 << 20, StartupTimeout: startup}},
+		"catchup": {"defaults": &probes.Catchup{Workload: small(nil), StartupTimeout: startup}},
 	}
 }
 

@@ -67,7 +67,7 @@ type Info struct {
 	// Load is the workload that a cluster runs, which may be less than the requested one; see RealCluster.Fit.
 	Load *workload.Workload
 	// Fraction is the part of the workload that an Emulation runs, and LimitedBy is the resource that
-	// prevents a larger part. Both are zero if the whole workload runs.
+	// prevents a larger part. Both are zero if the whole workload runs. A reduced Catchup sets only LimitedBy.
 	Fraction  float64
 	LimitedBy measure.Resource
 }

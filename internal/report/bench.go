@@ -83,7 +83,7 @@ func (r benchBuilder) parts() []page.Part {
 	findings := page.Part{Title: "Other findings", Lines: r.otherFindings(), Visibility: page.Verbose}
 	return slices.Concat(
 		[]page.Part{r.distributionsPart()}, overview, []page.Part{findings, {Charts: chartsOf(lead...)}},
-		tables, compositionParts(&r.Recording), []page.Part{page.BulletList("Notes", notes...)},
+		tables, catchupParts(&r.Recording), compositionParts(&r.Recording), []page.Part{page.BulletList("Notes", notes...)},
 		page.Fold(page.BulletList("More notes", otherNotes...), page.Part{Title: "Machine and run", Lines: r.environment()}),
 		details)
 }

@@ -201,7 +201,7 @@ func (r checkBuilder) describeExpectation() string {
 func (r checkBuilder) summaryParts() []page.Part {
 	return slices.Concat(
 		r.gateParts(),
-		compositionParts(&r.Run.Recording),
+		catchupParts(&r.Run.Recording),
 		[]page.Part{r.latencyPart(), r.serversPart(), r.capacityPart(), r.otherProblemsPart(), r.passedPart()},
 		[]page.Part{{Charts: r.mainCharts()}, page.BulletList(notesTitle, r.mainNotes()...)})
 }
@@ -210,6 +210,7 @@ func (r checkBuilder) summaryParts() []page.Part {
 func (r checkBuilder) detailParts() []page.Part {
 	parts := slices.Concat(
 		r.problemParts(),
+		compositionParts(&r.Run.Recording),
 		[]page.Part{
 			r.allChecksPart(),
 			r.serverLossPart(),

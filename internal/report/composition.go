@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
@@ -11,6 +12,29 @@ import (
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
 )
+
+// catchupParts returns a sentence on the slowest catch-up of each step that has recorded its size.
+func catchupParts(rec *results.Recording) (parts []page.Part) {
+	for _, step := range rec.Steps {
+		times := rec.Rounds.OfStep(step.Name).Readings(metrics.CatchupTime)
+		if len(times) == 0 || step.Load == nil || step.Load.Stored() == 0 {
+			continue
+		}
+		slowest := slices.MaxFunc(times, func(a, b measure.Reading) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
+		outcome := "took"
+		if (measure.Readings{slowest}).Merged().Count() == 0 {
+			outcome = "had not finished after"
+		}
+		streams := units.Plural(step.Load.StreamCount(), "stream")
+		elapsed := formatMetric(metrics.CatchupTime, slowest.Elapsed, units.Seconds)
+		text := fmt.Sprintf("%s: copying %s in %s %s %s", step.Name, step.Load.Stored().Human(), streams, outcome, elapsed)
+		if speeds := (measure.Rounds{*slowest.Round}).Readings(metrics.CatchupSpeed).Values(); len(speeds) > 0 {
+			text += ", at " + formatValue(speeds[0], units.BytesPerSecond)
+		}
+		parts = append(parts, page.Part{Text: text + "."})
+	}
+	return parts
+}
 
 // composition breaks the peak memory of a step's servers down into factors. Each column is the reading of one
 // server in the round in which its memory was highest. A column has no factors if its server returned no heap

@@ -3,10 +3,12 @@ package report
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/page"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
 )
@@ -60,5 +62,22 @@ func TestStackChart(t *testing.T) {
 		`{"label":"Other","color":"s1","x":[-1,0,1,2],"y":[1,3,0,3]}]`
 	if err != nil || string(got) != want {
 		t.Errorf("chart JSON = %s, %v\nwant %s", got, err, want)
+	}
+}
+
+// A check shows the time of its catch-up, and keeps the factors of its memory for -v.
+func TestCheckFoldsComposition(t *testing.T) {
+	check := runtest.ReadFile(t, "../results/testdata/verdicts/reduced-catchup.json.zst").Check
+	var showsTime, foldsFactors bool
+	for _, p := range OfCheck(check).Page.Parts {
+		if strings.Contains(p.Text, "took 7.40 s") {
+			showsTime = p.Visibility == page.Shown
+		}
+		if p.Footnote == compositionLegend {
+			foldsFactors = p.Visibility == page.Folded
+		}
+	}
+	if !showsTime || !foldsFactors {
+		t.Errorf("the time is shown: %v; the factors are folded: %v", showsTime, foldsFactors)
 	}
 }

@@ -52,6 +52,9 @@ func describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 		reason.text = "The volume's rate varied or may include saved credit, so " + findingTitle(f) + " could also be " +
 			formatMetric(f.Metric(), f.Bound, f.Threshold.BaseUnit())
 	}
+	if f.Reason == evaluate.ReducedSize {
+		reason = explanation{evaluate.ReducedSizeEvidence(run), evaluate.ReducedSizeFix(run)}
+	}
 	cause := describeCause(run, f, problems)
 	p := problem{
 		Headline: check.Problem.Of(run, f),
@@ -62,7 +65,8 @@ func describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 	switch {
 	case f.IsThreshold() && !f.IsFault():
 		p.Headline = "This run does not show whether the " + targetName(run) + " can sustain the workload"
-		if f.Outcome == evaluate.Undecided || f.Threshold.Custom { // the workload itself is not in doubt
+		onlyThresholdInDoubt := f.Outcome == evaluate.Undecided || f.Threshold.Custom || f.Reason == evaluate.ReducedSize
+		if onlyThresholdInDoubt {
 			p.Headline = fmt.Sprintf("This run does not show whether the %s meets the threshold on %s",
 				targetName(run), findingTitle(f))
 		}

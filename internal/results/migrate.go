@@ -28,6 +28,9 @@ func (f File) migrate() error {
 	if f.Bench != nil && f.Rules == 0 {
 		migrateBench(f.Bench)
 	}
+	for _, run := range f.Runs() {
+		migrateCatchup(run)
+	}
 	if f.mayOmitThresholds() {
 		for _, run := range f.Runs() {
 			run.Omitted = slices.DeleteFunc(profiles.Omitted(run.Thresholds, run.BuiltInThresholds()), isAddedLater)
@@ -47,6 +50,20 @@ func migrateBench(b *Bench) {
 	}
 	b.Thresholds = profiles.ForVolume(b.Workload)
 	b.CachedBlockWrites = slices.ContainsFunc(b.Cases, func(c BenchCase) bool { return c.Metric == metrics.BlockWrite })
+}
+
+// migrateCatchup sets the size of a catch-up's only stream, if its load has none, to the most that a round copied.
+func migrateCatchup(run *Run) {
+	load := run.StepOf(metrics.CatchupSpeed).Load
+	if load == nil || len(load.Streams) != 1 || load.Stored() > 0 {
+		return
+	}
+	stream := &load.Streams[0]
+	for _, speed := range run.Rounds.Readings(metrics.CatchupSpeed) {
+		if speed.Value != nil {
+			stream.Stored = max(stream.Stored, units.Size(*speed.Value*speed.Elapsed))
+		}
+	}
 }
 
 // mayOmitThresholds reports whether a file without Run.Omitted may lack a threshold that was required at its time. Its

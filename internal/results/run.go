@@ -159,7 +159,8 @@ type Step struct {
 	Rounds  int              `json:"rounds"`            // 0 for the canary
 	Seconds float64          `json:"round_seconds"`
 	// Fraction is the part of the workload that the step ran, and LimitedBy is the resource of the machine
-	// that prevented a larger part. Both are zero if the whole workload ran.
+	// that prevented a larger part. Both are zero if the whole workload ran. A reduced catch-up has only LimitedBy,
+	// and its Load shows what ran.
 	Fraction  float64          `json:"fraction,omitempty"`
 	LimitedBy measure.Resource `json:"limited_by,omitempty"`
 	// Load is what a test cluster ran, which is less than the workload on a small machine.

@@ -2,13 +2,14 @@
 name: incident-catchup
 description: >-
   Measures the time and memory that a new server needs to catch up. In one outage, a 9 GB
-  stream with 41 consumers took 77 GB of memory. The stream is as large as the machine,
-  the volume and the duration allow. About 6 minutes.
+  stream with 41 consumers took 77 GB of memory. The test copies those 9 GB, or the size
+  of your streams, such as --stored 1GiB. If this machine fits only a smaller copy, the
+  check can fail, but is otherwise inconclusive. Up to 22 minutes.
 extends: raft
 workload:
   streams:
     - {count: 1, rate: 1000, size: 1KiB, consumers: [{count: 41}]}
-duration: 6m
+duration: 22m
 steps: [canary, fsync, dir-sync, last-checksum, write-full-state, workload, write-iops, throughput,
         failover, startup, publish-rate, catchup]
 thresholds:
@@ -16,7 +17,7 @@ thresholds:
   - fail: catchup_memory < 8GiB
     source: The NATS documentation recommends 8 GiB to start with; set yours with --memory-limit.
   - fail: catchup_time.max < 2m
-    source: 2 minutes is the probe's timeout; a stream of this size should need far less.
+    source: A volume of 125 MB/s writes the outage's 9 GB in 72 s. For a larger store, set your own time with --threshold.
   - warn: catchup_publish_ack.max < 2s
     source: It only warns, because three servers and all consumers share the CPUs in this test.
   - warn: catchup_errors <= 0

@@ -328,7 +328,7 @@ func gateRuns(t *testing.T) []flagRun {
 	}}, {name: "catch-up", setup: onVolume(catchup, "--rate=100", "--consumers=1", "--stored=4MiB"), flags: []flagCase{
 		{"--memory-limit=1MiB", metrics.CatchupMemory, func(r checkResult) bool {
 			failed := r.Verdict.With(evaluate.Failed)
-			return r.StoppedEarly && len(failed) > 0 && failed[0].Threshold.Value == 1<<20
+			return len(failed) > 0 && failed[0].Threshold.Value == 1<<20
 		}},
 	}}}
 }

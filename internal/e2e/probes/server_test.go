@@ -22,6 +22,7 @@ import (
 	"storebench/internal/results/measure"
 	"storebench/internal/sys/volume"
 	"storebench/internal/testutil/natstest"
+	"storebench/internal/testutil/workloadtest"
 )
 
 // slowLine is nats-server's warning about a readloop pause of 2.5 s.
@@ -180,7 +181,7 @@ func TestCatchup(t *testing.T) {
 			w.Streams[0].Consumers[0] = workload.ConsumerGroup{
 				Count: 2, Config: workload.ConsumerConfig{AckPolicy: ackPolicy},
 			}
-			p := &probes.Catchup{Workload: w, StreamSize: streamSize, StartupTimeout: startupTimeout}
+			p := &probes.Catchup{Workload: w, DefaultStored: streamSize, StartupTimeout: startupTimeout}
 			measured := run(t, p, newEnv(t, t.TempDir(), 200*time.Millisecond))
 			if speed := metric(t, measured, metrics.CatchupSpeed); *speed.Value*speed.Elapsed < streamSize {
 				t.Errorf("the server received %.0f bytes, want at least %d", *speed.Value*speed.Elapsed, streamSize)
@@ -191,6 +192,36 @@ func TestCatchup(t *testing.T) {
 			}
 			checkParts(t, measured)
 		})
+	}
+}
+
+// The streams of several groups catch up, including idle ones, a drained queue and a bucket.
+func TestCatchupOfGroups(t *testing.T) {
+	t.Parallel()
+	p := &probes.Catchup{Workload: workloadtest.MixedGroups(), StartupTimeout: startupTimeout}
+	measured := run(t, p, newEnv(t, t.TempDir(), time.Second))
+	const archiveSize = 4 << 20
+	if speed := metric(t, measured, metrics.CatchupSpeed); *speed.Value*speed.Elapsed < archiveSize {
+		t.Errorf("the server wrote %.0f bytes, want at least %d", *speed.Value*speed.Elapsed, archiveSize)
+	}
+	if missing := *metric(t, measured, metrics.CatchupMissing).Value; missing != 0 {
+		t.Errorf("%v messages are missing", missing)
+	}
+}
+
+// The streams fit into the page cache many times over, but the catch-up is no faster than the volume.
+func TestCatchupWaitsForVolume(t *testing.T) {
+	t.Parallel()
+	const (
+		stored    = 40e6
+		bandwidth = 4e6
+		burst     = 1.15 // the simulated limit allows a short burst
+	)
+	volume := newVolume(t, "bandwidth 4MB/s on write")
+	p := &probes.Catchup{Workload: newWorkload(syncDefault, 10), DefaultStored: stored, StartupTimeout: startupTimeout}
+	speed := metric(t, run(t, p, newEnv(t, volume.Path(), time.Second)), metrics.CatchupSpeed)
+	if *speed.Value > burst*bandwidth || *speed.Value*speed.Elapsed < stored {
+		t.Errorf("%.0f B/s for %.1f s, want %.0f bytes at no more than %.0f B/s", *speed.Value, speed.Elapsed, stored, bandwidth)
 	}
 }
 

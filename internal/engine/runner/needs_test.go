@@ -34,7 +34,7 @@ func TestFootprint(t *testing.T) {
 // catchupStep returns a step whose stream has 9 GB.
 func catchupStep(shrink bool) ProbeStep {
 	w := workload.Workload{Streams: []workload.StreamGroup{{Count: 1, Rate: 1000, Size: 1024, Replicas: 3}}}
-	probe := &probes.Catchup{Workload: w, StreamSize: 9e9}
+	probe := &probes.Catchup{Workload: w, DefaultStored: 9e9}
 	return ProbeStep{Name: "catchup", Probe: probe, Rounds: 1, Duration: time.Hour, Shrink: shrink}
 }
 
@@ -56,7 +56,7 @@ func TestFitSteps(t *testing.T) {
 		if before <= usable || after > usable {
 			t.Errorf("the step needs %d bytes before and %d after, want it to shrink to %d", before, after, usable)
 		}
-		if len(notes) != 1 || !strings.HasPrefix(notes[0], "catchup: ") || !strings.Contains(notes[0], "from 8.4 GiB") {
+		if len(notes) != 1 || !strings.HasPrefix(notes[0], "catchup: ") || !strings.Contains(notes[0], "of 8.4 GiB") {
 			t.Errorf("notes %q", notes)
 		}
 	}
@@ -80,7 +80,7 @@ func TestMinimumFootprint(t *testing.T) {
 	if least := MinimumFootprint(steps); least.Bytes > 1<<30 {
 		t.Errorf("the smallest stream needs %+v", least)
 	}
-	if size := steps[0].Probe.(*probes.Catchup).StreamSize; size != 9e9 {
+	if size := steps[0].Probe.Info().Load.Stored(); size != 9e9 {
 		t.Errorf("the caller's stream shrank to %v", size)
 	}
 }

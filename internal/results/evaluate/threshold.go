@@ -379,6 +379,8 @@ func (c *decision) requireEvidence() {
 	switch {
 	case warmCache:
 		c.setInconclusive(WarmCache)
+	case c.dependsOnReducedSize():
+		c.setInconclusive(ReducedSize)
 	case needsEveryRound && len(c.Readings) < rounds:
 		c.setInconclusive(MissingRounds)
 		c.Bound = float64(rounds)

@@ -13,6 +13,7 @@ const (
 	ResourceMemory    Resource = "memory"
 	ResourceSpace     Resource = "space"
 	ResourceSetupTime Resource = "setup-time"
+	ResourceDuration  Resource = "duration"
 )
 
 var resourceTitles = map[Resource]string{
@@ -20,6 +21,7 @@ var resourceTitles = map[Resource]string{
 	ResourceMemory:    "this machine's memory",
 	ResourceSpace:     "free space",
 	ResourceSetupTime: "the setup time",
+	ResourceDuration:  "--duration",
 }
 
 // Title returns the name of r in reports.
