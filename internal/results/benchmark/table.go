@@ -12,6 +12,7 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
+	"storebench/internal/results/cause"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 )
@@ -121,6 +122,11 @@ func compareMeans(a, b Row) int {
 
 // CPUBound reports whether the CPUs limited the test case, rather than the volume.
 func (r Row) CPUBound() bool {
+	// The consumers of a catch-up use all the CPU time that is left, even while the copy waits for the volume.
+	saturatedCatchup := r.Metric == metrics.CatchupTime && r.deviceBusy >= cause.DeviceSaturated
+	if saturatedCatchup && cause.SlowDevice(r.rounds.Readings(r.Metric)) {
+		return false
+	}
 	return r.CPUUtilization != nil && measure.IsCPUBound(*r.CPUUtilization, r.deviceBusy)
 }
 

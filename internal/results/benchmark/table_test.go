@@ -65,6 +65,22 @@ func TestCPUBound(t *testing.T) {
 	}
 }
 
+// The consumers of a catch-up keep the CPUs busy on any volume.
+func TestCatchupOnSaturatedDevice(t *testing.T) {
+	for busy, want := range map[float64]bool{0.95: false, 0.6: true} {
+		bench := runtest.Bench([]results.Settings{{}}, steadyRate)
+		bench.Host.CPUs = 2
+		bench.Cases[0].Metric = metrics.CatchupTime
+		round := &bench.Rounds[0]
+		round.Measurements[0].Metric = metrics.CatchupTime
+		round.System.CPU = &measure.CPU{Busy: 1, Used: 2}
+		round.System.Device = &measure.Device{Name: "vda", Busy: busy, Writes: 1000, WriteSeconds: 1}
+		if got := benchmark.Tables(bench)[0].Rows[0].CPUBound(); got != want {
+			t.Errorf("device %v busy: CPU-bound = %v", busy, got)
+		}
+	}
+}
+
 func TestRowSeparatesDiskFromDecryption(t *testing.T) {
 	bench := runtest.Bench([]results.Settings{{Concurrency: 1}}, steadyRate)
 	bench.Cases[0].Metric = metrics.LastChecksum

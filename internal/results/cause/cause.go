@@ -192,7 +192,10 @@ func reachedUtilization(round *measure.Round, limit *system.IOLimit, utilization
 // because a queue in front of a slow disk makes the disk look idle.
 func (s Stats) classify(c Case) Name {
 	atIOLimit := c.nearIOLimit() && s.throttled(c)
-	evidenceAgainstCPU := s.deviceSlow(c) || atIOLimit || c.CPURuledOut
+	// A catch-up syncs in bursts, whose requests queue on any device. It waits for the device only if that is hardly ever idle.
+	keptUpWithCatchup := c.isAbout(metrics.CatchupTime) && s.Busy < DeviceSaturated
+	waitedForDevice := s.deviceSlow(c) && !keptUpWithCatchup
+	evidenceAgainstCPU := waitedForDevice || atIOLimit || c.CPURuledOut
 	waitedForSemaphore := s.Total > 0 && s.Waited/s.Total >= semaphoreUtilization
 	waitedInUserSpace := system.IsUserSpace(c.Volume.FileSystem) && s.noIOWait()
 	switch {

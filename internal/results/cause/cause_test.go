@@ -28,6 +28,7 @@ func TestFind(t *testing.T) {
 		limited   = Case{Seconds: .1, Bound: .05,
 			Limits: &system.Limits{IO: []system.IOLimit{{Name: "vdb", Writes: 100}}}}
 		dataLoss = Case{Readings: of(metrics.CatchupMissing)}
+		catchup  = Case{Readings: of(metrics.CatchupTime), Seconds: 150, Bound: 120, Max: true}
 		onDevice = Case{Shortfall: true, Volume: system.Volume{Device: system.Device{Name: "vdb"}}}
 	)
 	for name, tt := range map[string]struct {
@@ -54,6 +55,8 @@ func TestFind(t *testing.T) {
 		"NFS":                             {on(latency, "nfs4"), context{}, FileSystem},
 		"FUSE":                            {on(latency, "fuse.bindfs"), context{Pressure: io(0)}, FileSystem},
 		"data loss, CPU contention":       {dataLoss, context{CPU: stolen, Device: device(0, 0)}, Device},
+		"catch-up with bursts of writes":  {catchup, context{CPU: saturated, Device: device(.3, .06)}, CPU},
+		"catch-up on a saturated device":  {catchup, context{CPU: saturated, Device: device(.95, 1)}, Device},
 		"data loss without a device":      {dataLoss, context{}, FileSystem},
 		"shortfall on a fast device":      {shortfall, context{Device: device(.3, .001)}, Device},
 		"shortfall, unobserved device":    {onDevice, context{}, Device},
