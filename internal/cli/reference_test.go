@@ -174,7 +174,8 @@ func metricsOfSteps(t *testing.T, change func(*workload.Workload)) map[string][]
 	}
 	p.Steps, p.Thresholds = engine.StepNames(), nil
 	change(&p.Workload)
-	check, err := engine.Prepare(engine.Request{Profile: p})
+	// A step that is skipped is still described, and the workload would otherwise take the failover.
+	check, err := engine.Prepare(engine.Request{Profile: p, Skip: []string{"workload"}})
 	if err != nil {
 		t.Fatal(err)
 	}

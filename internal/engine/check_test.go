@@ -87,7 +87,7 @@ func TestSkippedStepDoesNotPass(t *testing.T) {
 		skipped = append(skipped, f.Metric())
 	}
 	slices.Sort(skipped)
-	if diff := cmp.Diff([]metrics.Metric{metrics.Election, metrics.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
+	if diff := cmp.Diff([]metrics.Metric{metrics.Election, metrics.ReplacementWait, metrics.WriteFullStateSync}, slices.Compact(skipped)); diff != "" {
 		t.Errorf("skipped metrics (-want +got):\n%s", diff)
 	}
 	if v.Status <= results.Warn {
@@ -157,16 +157,40 @@ func TestRatesSettleInEveryRunThatCanPass(t *testing.T) {
 	}
 }
 
+func TestFailoverUsesTheWorkloadsEmulator(t *testing.T) {
+	for name, tt := range map[string]struct {
+		profile    string
+		only, skip []string
+		step       string // that measures the election and the catch-up
+		skipped    bool
+	}{
+		"both":          {profile: profiles.Default, step: "workload"},
+		"only failover": {profile: profiles.Default, only: []string{"failover"}, step: "failover"},
+		"no failover":   {profile: profiles.Default, skip: []string{"failover"}, step: "failover", skipped: true},
+		"soak":          {profile: "soak", step: "failover"},
+	} {
+		req := newRequest(t, tt.profile)
+		req.Only = tt.only
+		req.Skip = tt.skip
+		run := mustPrepare(t, req).Run
+		for _, metric := range []metrics.Metric{metrics.Election, metrics.CatchupBlockLoad, metrics.ReplacementWait} {
+			if step := run.StepOf(metric); step.Name != tt.step || step.Skipped != tt.skipped {
+				t.Errorf("%s: %s is measured by %+v, want the step %s", name, metric, step, tt.step)
+			}
+		}
+	}
+}
+
 // Profiles of the first release list the saturations before the workload.
 func TestSaturationsFollowTheWorkload(t *testing.T) {
 	req := newRequest(t, profiles.Default)
 	req.Profile.Thresholds = nil
-	req.Profile.Steps = []string{"write-iops", "fsync", "throughput", "workload", "failover"}
+	req.Profile.Steps = []string{"write-iops", "fsync", "throughput", "workload", "startup"}
 	var got []string
 	for _, s := range mustPrepare(t, req).Steps {
 		got = append(got, s.Name)
 	}
-	if want := []string{"fsync", "workload", "write-iops", "throughput", "failover"}; !slices.Equal(got, want) {
+	if want := []string{"fsync", "workload", "write-iops", "throughput", "startup"}; !slices.Equal(got, want) {
 		t.Errorf("the steps run in the order %q, want %q", got, want)
 	}
 }
@@ -392,7 +416,7 @@ func TestFailFast(t *testing.T) {
 		v, req := largeVolume(), newRequest(t, tt.profile)
 		v.fsync, req.FailFast = tt.fsync, tt.failFast
 		run := v.check(t, req)
-		if ranAll := len(run.Rounds.OfStep("failover")) > 0; run.StoppedEarly != tt.early || ranAll == tt.early {
+		if ranAll := len(run.Rounds.OfStep("startup")) > 0; run.StoppedEarly != tt.early || ranAll == tt.early {
 			t.Errorf("%+v: stopped early: %v, ran all steps: %v", tt, run.StoppedEarly, ranAll)
 		}
 	}

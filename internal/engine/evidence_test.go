@@ -14,7 +14,7 @@ import (
 )
 
 func TestEveryProfileGivesTheSameAnswer(t *testing.T) {
-	const gets = "workload: {server: {memory_limit: 1GiB}, streams: [{rate: 10, size: 1KiB, stored: 10GiB, get_rate: 20}]}"
+	const gets = "workload: {server: {memory_limit: 1GiB}, streams: [{rate: 10, size: 1KiB, replicas: 1, stored: 10GiB, get_rate: 20}]}"
 	for _, tt := range []struct {
 		workload string
 		metric   metrics.Metric

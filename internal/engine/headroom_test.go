@@ -47,7 +47,8 @@ func TestCheckPassesAtHeadroom(t *testing.T) {
 				t.Fatalf("headroom %+v", h)
 			}
 			for _, f := range evaluate.Run(checkAt(0.97 * h.Ratio)).Problems() {
-				if !f.AboutColdStart() { // the sizing model allows for a slow restart
+				// The headroom is about the volume, and the sizing model allows for a slow restart.
+				if !f.AboutColdStart() && f.Rule != evaluate.RuleMemory {
 					t.Errorf("%s is %s just below the headroom %+v", f.ID(), f.Outcome, h)
 				}
 			}

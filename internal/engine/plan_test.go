@@ -32,6 +32,18 @@ func (v fakeVolume) capacityOf(t *testing.T, req Request) (evaluate.Verdict, *ca
 	return capacity.OfPlan(v.plan(t, req, false))
 }
 
+// acceptingReplacement returns the default request of a user who accepts any replacement, so that another limit decides.
+func acceptingReplacement(t *testing.T) Request {
+	t.Helper()
+	req := newRequest(t, profiles.Default)
+	for i, threshold := range req.Profile.Thresholds {
+		if threshold.Metric == metrics.ReplacementWait || threshold.Metric == metrics.ReplacementTime {
+			req.Profile.Thresholds[i].Value = 1e9
+		}
+	}
+	return req
+}
+
 // Whatever limits a volume, check passes at the loads that plan and its own headroom call passing. It
 // also passes one step above the recommended load, and no longer at two.
 func TestPlanAgreesWithCheck(t *testing.T) {
@@ -56,7 +68,7 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(i, " ", want), func(t *testing.T) {
 			scaled := func(factor float64) Request {
-				req := newRequest(t, profiles.Default)
+				req := acceptingReplacement(t)
 				req.Profile.Workload = w.At(workload.Scenario{Rate: factor})
 				return req
 			}
@@ -142,7 +154,7 @@ func TestPlanWithFixedCosts(t *testing.T) {
 		v := gp3Volume()
 		v.iops = tt.iops
 		v.electionPerAsset = tt.electionPerAsset
-		req := newRequest(t, profiles.Default)
+		req := acceptingReplacement(t)
 		req.Profile.Workload.Streams[0].Stored = tt.stored
 		plan := v.plan(t, req, false)
 		r := report.OfFile(results.File{Plan: plan})
@@ -172,7 +184,7 @@ func TestFixedWarningDoesNotSteerTheSearch(t *testing.T) {
 		}},
 		"slow elections": {change: func(v *fakeVolume, _ *Request) { v.electionPerAsset = 0.05 }, extraTrials: 2},
 	} {
-		v, req := syncLimitedVolume(metrics.BlockWrite, nil), newRequest(t, profiles.Default)
+		v, req := syncLimitedVolume(metrics.BlockWrite, nil), acceptingReplacement(t)
 		req.VolumeSize = 4 << 40
 		tt.change(&v, &req)
 		plan := v.plan(t, req, false)
@@ -194,7 +206,7 @@ func TestFixedWarningDoesNotSteerTheSearch(t *testing.T) {
 
 // The same warning does limit the load if the store grows with the rate.
 func TestRecoveryOfGrowingStoreLimitsTheLoad(t *testing.T) {
-	v, req := gp3Volume(), newRequest(t, profiles.Default)
+	v, req := gp3Volume(), acceptingReplacement(t)
 	req.VolumeSize = 4 << 40
 	req.Profile.Workload.Streams[0].Config.MaxAge = units.Duration(24 * time.Hour)
 	v.change = func(s runner.ProbeStep, values map[metrics.Metric]float64) {
@@ -229,7 +241,7 @@ func TestInterruptedPlanRecommendsWhatItHasProven(t *testing.T) {
 				}
 				return volume.run(r, ctx, steps)
 			}
-			plan, err := Plan(ctx, newRequest(t, profiles.Default), false)
+			plan, err := Plan(ctx, acceptingReplacement(t), false)
 			must(t, err)
 			_, c := capacity.OfPlan(plan)
 			if plan.Unfinished != (trials < 4) || c.Recommended == nil || c.Recommended.Rate != want || !c.RecommendedAtLeast {
@@ -275,7 +287,7 @@ func TestPlanRepeatsWhatOneSlowOperationDecided(t *testing.T) {
 		{"a write at the recommended load", metrics.BlockWrite, map[float64]int{12_500: 1}, nil, 12_500, results.Pass},
 		{"a write in both runs of a load", metrics.BlockWrite, map[float64]int{16_000: 2}, nil, 10_000, results.Pass},
 	} {
-		plan := syncLimitedVolume(tt.metric, tt.disturbances).plan(t, newRequest(t, profiles.Default), false)
+		plan := syncLimitedVolume(tt.metric, tt.disturbances).plan(t, acceptingReplacement(t), false)
 		var trials []float64
 		for _, trial := range plan.Trials {
 			trials = append(trials, trial.Factor)
@@ -293,20 +305,21 @@ func TestPlanRepeatsWhatOneSlowOperationDecided(t *testing.T) {
 
 // An inconclusive check does not keep the trials below its load, but a failed one does.
 func TestPlanAfterDisturbedCheck(t *testing.T) {
-	for lacksFailover, want := range map[bool]float64{true: 25_000, false: 630} {
+	for lacksCluster, want := range map[bool]float64{true: 25_000, false: 630} {
 		v := gp3Volume()
 		v.simulate(t, func(t *testing.T) {
 			runSteps = func(r runner.Runner, ctx context.Context, steps []runner.ProbeStep) (*runner.Result, error) {
 				volume := v
-				if !r.SkipLiveSearch {
+				switch {
+				case r.SkipLiveSearch: // a trial
+				case !lacksCluster:
 					volume.change = func(_ runner.ProbeStep, values map[metrics.Metric]float64) { values[metrics.Election] = 5 }
-				}
-				if !r.SkipLiveSearch && lacksFailover {
-					steps = slices.DeleteFunc(slices.Clone(steps), func(s runner.ProbeStep) bool { return s.Name == "failover" })
+				default:
+					steps = slices.DeleteFunc(slices.Clone(steps), func(s runner.ProbeStep) bool { return s.Name == "cluster" })
 				}
 				return volume.run(r, ctx, steps)
 			}
-			plan, err := Plan(t.Context(), newRequest(t, profiles.Default), false)
+			plan, err := Plan(t.Context(), acceptingReplacement(t), false)
 			must(t, err)
 			if _, c := capacity.OfPlan(plan); c.Recommended == nil || c.Recommended.Rate != want {
 				t.Errorf("recommended %+v, want %v msg/s", c.Recommended, want)
@@ -317,7 +330,7 @@ func TestPlanAfterDisturbedCheck(t *testing.T) {
 
 // The fake volume has 100 GiB, and the streams hold 84 GiB for each 1,000 msg/s.
 func TestSmallVolumeStandsInForLargeOne(t *testing.T) {
-	req := newRequest(t, profiles.Default)
+	req := acceptingReplacement(t)
 	req.Profile.Workload.Streams[0].Config.MaxAge = units.Duration(24 * time.Hour)
 	req.FailFast = true
 	v := gp3Volume()
@@ -339,7 +352,7 @@ func TestSmallVolumeStandsInForLargeOne(t *testing.T) {
 
 // Overwrites that begin at the rate of a trial need a memory limit, or all their blocks would count as cached.
 func TestTrialAssumesMemoryForNewRandomReads(t *testing.T) {
-	p := &planner{req: newRequest(t, profiles.Default)}
+	p := &planner{req: acceptingReplacement(t)}
 	p.req.Host.Memory = 8 << 30
 	w := p.req.Profile.Workload.Clone()
 	w.Streams[0].Config = workload.StreamConfig{MaxAge: units.Duration(24 * time.Hour), MaxMsgsPerSubject: 12_000}
@@ -352,7 +365,7 @@ func TestTrialAssumesMemoryForNewRandomReads(t *testing.T) {
 
 // A plan starts no trial that preflight would refuse for its memory.
 func TestPlanWithinMemoryLimit(t *testing.T) {
-	p := &planner{req: newRequest(t, profiles.Default)}
+	p := &planner{req: acceptingReplacement(t)}
 	p.plan.Check.Host = system.Host{CPUs: 64, Limits: &system.Limits{Memory: 1 << 30}}
 	p.plan.Check.Volume.AvailableBytes = 1 << 40
 	for factor, want := range map[float64]measure.Resource{2: "", 100: measure.ResourceMemory} {
@@ -363,7 +376,7 @@ func TestPlanWithinMemoryLimit(t *testing.T) {
 }
 
 func TestPlanBeyondTheMachine(t *testing.T) {
-	v, req := largeVolume(), newRequest(t, profiles.Default)
+	v, req := largeVolume(), acceptingReplacement(t)
 	v.cpus = 2
 	far := req.Profile.Workload.At(workload.Scenario{Rate: 150}).Demand()
 	v.throughput = (far.WriteThroughput + far.ReadThroughput) / 0.8 // at which its utilization fails
@@ -421,7 +434,7 @@ func TestMeasuredCPUUseOverrulesTheFormula(t *testing.T) {
 	}
 
 	// The budget is 1.2 CPUs, which leaves no room for a step beyond the formula's limit.
-	_, c = usingCPUs(1).capacityOf(t, newRequest(t, profiles.Default))
+	_, c = usingCPUs(1).capacityOf(t, acceptingReplacement(t))
 	highest := c.Trials[len(c.Trials)-1]
 	if !c.RecommendedAtLeast || highest.Rate != 40_000 || c.Recommended.Rate != 31_500 || c.MachineLimit != measure.ResourceCPUs {
 		t.Errorf("recommended %+v, limited by %q; want at least one step below %+v", c.Recommended, c.MachineLimit, highest.TrialLoad)
@@ -454,7 +467,7 @@ func TestPlanOutcomes(t *testing.T) {
 			v := largeVolume()
 			v.iops = 1000
 			tt.change(&v)
-			plan := v.plan(t, newRequest(t, profiles.Default), false)
+			plan := v.plan(t, acceptingReplacement(t), false)
 			if status := evaluate.Run(&plan.Check).Status; v.fsync == largeVolume().fsync && status != results.Pass {
 				t.Errorf("the check before the trials is %v, want pass", status)
 			}
@@ -479,7 +492,7 @@ func TestPlanEndsAtIncident(t *testing.T) {
 				runs++
 				return v.run(r, ctx, steps)
 			}
-			plan, err := Plan(t.Context(), newRequest(t, profiles.Default), true)
+			plan, err := Plan(t.Context(), acceptingReplacement(t), true)
 			must(t, err)
 			if runs != 2 || len(plan.Trials) > 0 || len(plan.Incidents) == 0 {
 				t.Errorf("%s: %d runs, %d trials, incidents %+v", kind, runs, len(plan.Trials), plan.Incidents)
@@ -490,7 +503,7 @@ func TestPlanEndsAtIncident(t *testing.T) {
 
 // A trial must not pass for a load whose failover never ran, or raise the load beside live data.
 func TestPlanHasNoTrialsAfterSkippedSteps(t *testing.T) {
-	req := newRequest(t, profiles.Default)
+	req := acceptingReplacement(t)
 	req.AllowLive = true
 	plan := largeVolume().plan(t, req, true)
 	if _, c := capacity.OfPlan(plan); len(plan.Trials) > 0 || c.Recommended != nil {
@@ -572,7 +585,7 @@ func TestPlanScalesAllGroups(t *testing.T) {
 
 func TestPlanKeepsItsDuration(t *testing.T) {
 	for _, duration := range []time.Duration{2 * time.Minute, 5 * time.Minute, time.Hour} {
-		v, req := largeVolume(), newRequest(t, profiles.Default)
+		v, req := largeVolume(), acceptingReplacement(t)
 		v.iops, req.Duration = 4000, duration
 		plan := v.plan(t, req, true)
 		_, c := capacity.OfPlan(plan)

@@ -41,7 +41,7 @@ func TestResolveServer(t *testing.T) {
 		got := workload.Server{Version: tt.version, Semaphore: tt.given}
 		want := workload.Server{
 			Version: tt.version, Semaphore: tt.semaphore, FixedSemaphore: tt.fixed, FsyncPerMessage: tt.perMessage,
-			SyncsNewFiles: tt.syncsNewFiles, OverwritesFiles: tt.inPlace, ErasesInPlace: tt.inPlace,
+			SyncsNewFiles: tt.syncsNewFiles, OverwritesFiles: tt.inPlace, ErasesInPlace: tt.inPlace, ReusesWriteBuffers: tt.inPlace,
 		}
 		note, err := ResolveServer(&got)
 		if err != nil || got != want || !strings.Contains(note, tt.note) || !tt.fixed && tt.note == "" && note != "" {

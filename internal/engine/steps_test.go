@@ -80,7 +80,7 @@ func TestStepsGetTheWholeWorkload(t *testing.T) {
 	w := &req.Profile.Workload
 	w.Server.SyncInterval, w.Streams[0].Count, w.Streams[1].Stored = workload.SyncAlways, 33931, 24<<30
 	want, c := w.Clone(), mustPrepare(t, req)
-	for _, name := range []string{"workload", "failover", "cluster", "publish-rate", "catchup"} {
+	for _, name := range []string{"workload", "cluster", "publish-rate", "catchup"} {
 		s := stepNamed(t, c.Steps, name)
 		if diff := cmp.Diff(want, workloadOf(s)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -93,7 +93,9 @@ func TestStepsGetTheWholeWorkload(t *testing.T) {
 }
 
 func TestStepsHaveDistinctKnownMetrics(t *testing.T) {
-	steps := mustPrepare(t, newRequest(t, profiles.Default, allSteps, syncAlways)).Run.Steps
+	req := newRequest(t, profiles.Default, allSteps, syncAlways)
+	req.Skip = []string{"workload"} // which would take the failover
+	steps := mustPrepare(t, req).Run.Steps
 	if len(steps) != len(stepKinds) {
 		t.Fatalf("%d steps, want %d", len(steps), len(stepKinds))
 	}

@@ -127,6 +127,7 @@ func (c *maintainedCluster) prepare(ctx context.Context, settings serverSettings
 	if _, err := c.streamLeaders(ctx, setupTimeout); err != nil {
 		return err
 	}
+	c.clientsRoam = true
 	c.load, err = c.startLoad(ctx, []int{0, 1}, func() error { return c.makeCold(ctx) })
 	if err != nil {
 		return err

@@ -49,6 +49,8 @@ type cluster struct {
 	// memoryLimits has the cgroup of each server that has a memory limit.
 	memoryLimits map[int]*faultfs.Cgroup
 	closers      []io.Closer
+	// clientsRoam lets new clients move to another server when theirs stops.
+	clientsRoam bool
 	// stopWriteback is set by makeCold.
 	stopWriteback func() error
 }

@@ -341,11 +341,14 @@ func healthy(ctx context.Context, monitorURL string) bool {
 	return response.StatusCode == http.StatusOK
 }
 
+// isRunning reports whether the process of a server exists.
+func isRunning(n *testcluster.Node) bool { return n.Memory().Resident > 0 }
+
 // streamLeaders returns the index of each stream's leader.
 func (c *cluster) streamLeaders(ctx context.Context, timeout time.Duration) ([]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	js, err := c.client(ctx, 0)
+	js, err := c.client(ctx, max(0, slices.IndexFunc(c.Nodes(), isRunning)))
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ func TestEmulationIsNotScaledWhileItFits(t *testing.T) {
 	for _, p := range []interface {
 		Probe
 		Fitter
-	}{&Workload{emulation}, &Failover{emulation}} {
+	}{&Workload{Emulation: emulation}, &Failover{emulation}} {
 		needed := p.Info().Footprint.Bytes
 		p.Fit(Limits{Volume: needed})
 		if fraction := p.Info().Fraction; fraction != 0 {

@@ -48,7 +48,10 @@ func (p *Failover) addPhases(info Info) Info {
 		info.Metrics = append(info.Metrics, metrics.Election)
 	}
 	if groups > 0 && p.CatchupVolumes > 0 {
-		info.Metrics = append(info.Metrics, metrics.ReplacementWait, metrics.ReplacementTime)
+		info.Metrics = append(info.Metrics, metrics.ReplacementWait)
+		if p.Workload.Catchup().SizeKnown {
+			info.Metrics = append(info.Metrics, metrics.ReplacementTime)
+		}
 	}
 	if p.config().HasCatchup() {
 		info.Metrics = append(info.Metrics, metrics.CatchupBlockLoad, metrics.CatchupBlockWrite)

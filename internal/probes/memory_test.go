@@ -13,7 +13,7 @@ import (
 // Info.Memory is an upper bound for the keys of a KV bucket, and within a factor of ten.
 func TestDeclaredMemory(t *testing.T) {
 	bucket := func(keys int) Probe {
-		return &Workload{Emulation{Workload: workloadtest.OneGroup(func(g *workload.StreamGroup, _ *workload.Server) {
+		return &Workload{Emulation: Emulation{Workload: workloadtest.OneGroup(func(g *workload.StreamGroup, _ *workload.Server) {
 			g.Rate, g.Count, g.Consumers, g.Size, g.Keys, g.Config.MaxMsgsPerSubject = 100, 1, nil, 16, keys, 1
 		})}}
 	}

@@ -14,7 +14,7 @@ import (
 // Each group that publishes has its own latency and backlog, and the demand is that of all groups.
 func TestWorkloadNamesGroups(t *testing.T) {
 	t.Parallel()
-	rounds := runBriefly(t, &Workload{Emulation{Workload: workloadtest.MixedGroups()}})
+	rounds := runBriefly(t, &Workload{Emulation: Emulation{Workload: workloadtest.MixedGroups()}})
 	for _, metric := range []metrics.Metric{metrics.BlockWrite, metrics.Backlog} {
 		if got := rounds.Readings(metric).Scopes(); !slices.Equal(got, busyGroups) {
 			t.Errorf("%s of %q, want %q", metric, got, busyGroups)
@@ -35,7 +35,7 @@ func TestWorkloadNamesGroups(t *testing.T) {
 func TestWorkloadOfOneGroupHasNoScope(t *testing.T) {
 	t.Parallel()
 	w := workloadtest.OneGroup(func(g *group, _ *server) { g.Name, g.Count, g.Consumers = "orders", 1, nil })
-	rounds := runBriefly(t, &Workload{Emulation{Workload: w}})
+	rounds := runBriefly(t, &Workload{Emulation: Emulation{Workload: w}})
 	if got := rounds.Readings(metrics.BlockWrite).Scopes(); !slices.Equal(got, []string{""}) {
 		t.Errorf("subjects = %q, want one that is empty", got)
 	}
@@ -46,7 +46,7 @@ func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
 	w := workloadtest.MixedGroups()
 	w.Server.SyncInterval = workload.SyncAlways
 	w.Streams[0].Rate = 20
-	readings := runBriefly(t, &Workload{Emulation{Workload: w}}).Readings(metrics.StreamUtilization)
+	readings := runBriefly(t, &Workload{Emulation: Emulation{Workload: w}}).Readings(metrics.StreamUtilization)
 	if len(readings) != 1 || readings[0].Scope != "events" || readings.Median() <= 0 || readings.Median() > 1 {
 		t.Errorf("got %v of %q, want one share, of the R1 stream", readings.Values(), readings.Scopes())
 	}
@@ -54,7 +54,7 @@ func TestUtilizationOfStreamsWithSerialFsyncs(t *testing.T) {
 
 func TestHugeBucketFitsSmallSpace(t *testing.T) {
 	for _, size := range []units.Size{512, 8 << 10, 64 << 10} {
-		p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) {
+		p := &Workload{Emulation: Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) {
 			g.Rate, g.Size, g.Keys, g.Stored = 20, size, int(500e9/size), 0
 		})}}
 		p.Fit(Limits{Volume: 2 << 30, CPUs: 2, Time: 40 * time.Second})
@@ -68,12 +68,12 @@ func TestHugeBucketFitsSmallSpace(t *testing.T) {
 func TestRandomReadsBesideLiveData(t *testing.T) {
 	t.Parallel()
 	for gets, want := range map[float64]bool{2: true, 30: false} {
-		p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
+		p := &Workload{Emulation: Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket, func(g *group, _ *server) { g.GetRate = gets })}}
 		if got := p.Info().RateLimited; got != want {
 			t.Errorf("%g gets/s: rate limited %t, want %t", gets, got, want)
 		}
 	}
-	p := &Workload{Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket), BesideLiveData: true}}
+	p := &Workload{Emulation: Emulation{Workload: workloadtest.OneGroup(workloadtest.HugeBucket), BesideLiveData: true}}
 	if loads := runBriefly(t, p).Readings(metrics.BlockLoad); len(loads) > 0 {
 		t.Errorf("the block loads were measured at full speed: %v", loads.Values())
 	}

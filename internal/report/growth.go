@@ -21,7 +21,6 @@ var shortages = map[capacity.Resource]string{
 	capacity.IOPS:            "runs out of IOPS",
 	capacity.Throughput:      "runs out of throughput",
 	capacity.Space:           "runs out of space",
-	capacity.Memory:          "needs more than the memory limit",
 	capacity.FsyncLatency:    "has too high an fsync latency",
 	capacity.RecommendedLoad: "gets more than its recommended load",
 }
@@ -36,7 +35,7 @@ func describeRunOut(f *capacity.Forecast, volume string) string {
 		return volume + " suffices for this load."
 	case f.RunsOut == nil:
 		return fmt.Sprintf("%s lasts for more than %d years.", volume, capacity.Horizon/12)
-	case f.RunsOut.Setting != "", f.RunsOut.Resource == capacity.Memory: // a limit is not the fault of the volume
+	case f.RunsOut.Setting != "": // a limit is not the fault of the volume
 		volume = "The workload"
 	}
 	if f.RunsOut.Month == 0 {

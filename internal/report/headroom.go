@@ -14,7 +14,6 @@ var resourceNames = map[capacity.Resource]string{
 	capacity.FsyncLatency: "fsync latency",
 	capacity.Space:        "free space",
 	capacity.StorageLimit: "storage limit",
-	capacity.Memory:       "memory",
 	capacity.HAAssets:     "max_ha_assets",
 }
 

@@ -44,7 +44,7 @@ func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Nam
 
 // testedReplacement reports whether run has measured how long clients wait while a server is replaced.
 func testedReplacement(run *results.Run) bool {
-	return evaluate.ValueOf(run, metrics.ReplacementWait) != nil
+	return hasStep(run, metrics.ReplacementWait) && evaluate.ValueOf(run, metrics.ReplacementWait) != nil
 }
 
 // ranTestCluster reports whether the step of the test cluster ran. A failure can end a run before it.

@@ -125,6 +125,7 @@ func (r Requirements) summary() Requirements {
 	}
 	omitRecovery(&r.Restart)
 	r.Recovery.AfterCrash = 0
+	r.Recovery.Pod.FailureThreshold = 0
 	r.Volumes = slices.Clone(r.Volumes)
 	for i := range r.Volumes {
 		omitRecovery(&r.Volumes[i].Restart)

@@ -48,6 +48,9 @@ func (r Requirements) recoveryVolume() string {
 func (r Requirements) describeVerdict() (label, text string) {
 	f := r.Forecast
 	runsOut := f.Status() != results.Pass
+	if r.LacksMemory && f.Status() != results.Fail {
+		return "RUNS OUT", "The servers run out of memory at today's load."
+	}
 	if r.given.Size == 0 && !runsOut {
 		return "", ""
 	}

@@ -93,26 +93,27 @@ func TestAnswersOnAGivenVolume(t *testing.T) {
 	compareGolden(t, "answers-given-volume.txt", all.String())
 }
 
-func TestRefillUsesTheGivenVolume(t *testing.T) {
+func TestReplacementUsesTheGivenVolume(t *testing.T) {
 	r := clusterRequirements(t, results.Growth{}, givenVolume(t, "gp2", 11<<40), unchanged)
 	const gp2Throughput = 250 << 20
-	if rate := r.ServerLoss.RefillBytes / r.ServerLoss.RefillSeconds; rate > gp2Throughput || rate < 0.7*gp2Throughput {
-		t.Errorf("a refill at %.0f bytes/s, want what the load leaves of %d", rate, gp2Throughput)
+	if rate := r.Recovery.Replacement.Bytes / r.Recovery.Replacement.Seconds; rate > gp2Throughput || rate < 0.7*gp2Throughput {
+		t.Errorf("a copy at %.0f bytes/s, want what the load leaves of %d", rate, gp2Throughput)
 	}
 }
 
-func TestStreamsOfUnknownSizeHaveNoRefillTime(t *testing.T) {
+func TestStreamsOfUnknownSizeHaveNoReplacementTime(t *testing.T) {
 	r := clusterRequirements(t, results.Growth{}, capacity.GivenVolume{}, func(w *workload.Workload) { w.Streams[0].Config.MaxAge = 0 })
-	if r.ServerLoss.RefillSeconds != 0 {
-		t.Errorf("a refill takes %v s, want no time", r.ServerLoss.RefillSeconds)
+	if got := r.Recovery.Replacement; got.SizeKnown {
+		t.Errorf("a replacement is %+v, want one of unknown size", got)
 	}
+	checkContains(t, summarizeRecovery(&r.Recovery), "If the streams are large")
 }
 
 func TestRemovalIsNamedIfItTakesMore(t *testing.T) {
 	down := capacity.ServerState{Streams: 7, Amounts: capacity.Amounts{IOPS: 100, Throughput: 1e6, Size: 1 << 30}}
 	removed := down
 	removed.Size *= 2
-	checkContains(t, describeServerLoss(&capacity.ServerLoss{OneDown: down, OneRemoved: removed}, ""), "2 GiB")
+	checkContains(t, describeServerLoss(&capacity.ServerLoss{OneDown: down, OneRemoved: removed}), "2 GiB")
 }
 
 // The requirements of a cluster fit a screen, and keep what changes the decision.

@@ -86,7 +86,8 @@ func (w Workload) steadyMemory() (all, ofKnownSize MemoryLimits) {
 	all = MemoryLimits{serverBytes, garbageFactor * serverBytes}
 	ofKnownSize = all
 	for _, g := range w.Streams {
-		fixed := float64(g.Count+g.ConsumerCount())*bytesPerAsset + float64(g.IndexMemory())
+		// IndexMemory includes its garbage.
+		fixed := float64(g.Count+g.ConsumerCount())*bytesPerAsset + float64(g.IndexMemory())/garbageFactor
 		size, known := g.FullSize()
 		buffers := float64(g.Count) * float64(w.Server.BlockSize(g))
 		if known {

@@ -21,8 +21,6 @@ const (
 	Space        Resource = "space"
 	// StorageLimit is max_file_store, or the max_file of an account.
 	StorageLimit Resource = "storage_limit"
-	// Memory is the memory limit that the user has given.
-	Memory Resource = "memory"
 	// HAAssets is max_ha_assets.
 	HAAssets Resource = "ha_assets"
 	// RecommendedLoad is only for a Forecast. The trials of its plan show what limits that load.
@@ -74,7 +72,6 @@ func (s sizing) compare(required Requirements, volume Supply) Assessment {
 	a.compareSpace(s, volume)
 	a.compareSpeed(s, volume)
 	a.compareLimits(s.workload)
-	a.compareMemory(s.workload, volume)
 	switch {
 	case len(a.Short) > 0:
 		a.Status = results.Fail
@@ -134,21 +131,6 @@ func (a *Assessment) compareLimits(load workload.Workload) {
 	}
 	if short := tooManyAssets(load); short != nil {
 		a.Short = append(a.Short, *short)
-	}
-}
-
-// compareMemory adds a memory limit in which a server cannot catch up on the volume, even with GOMEMLIMIT.
-func (a *Assessment) compareMemory(load workload.Workload, volume Supply) {
-	if !load.Server.HasMemoryLimit() {
-		return
-	}
-	throughput := a.Required.Throughput.Required
-	if volume.Limits != nil && !volume.provisioned {
-		throughput = volume.Limits.Throughput.OneMinuteRate()
-	}
-	need := load.MemoryNeed(throughput, throughput)
-	if load.Server.MemoryRisk(need) == workload.MemoryTooLow {
-		a.Short = append(a.Short, Shortage{Resource: Memory, Required: need.Known.WithGoMemLimit, Offered: float64(load.Server.Memory)})
 	}
 }
 

@@ -21,9 +21,7 @@ func (v GivenVolume) Supply() Supply {
 		return Supply{Size: float64(v.Size)}.on(v.Instance)
 	}
 	limits, _ := v.Type.At(int64(v.Size))
-	supply := supplyOfType(v.Type, limits, int64(v.Size)).on(v.Instance)
-	supply.provisioned = !v.HasFixedRates()
-	return supply
+	return supplyOfType(v.Type, limits, int64(v.Size)).on(v.Instance)
 }
 
 // HasFixedRates reports whether the IOPS and the throughput follow from the type and the size.

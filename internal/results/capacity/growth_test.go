@@ -69,7 +69,7 @@ func TestClusterStates(t *testing.T) {
 	thresholds := thresholdsFor(t, w)
 	server := w.At(workload.Scenario{})
 	load := server.Demand().WriteThroughput + server.Demand().ReadThroughput
-	c := capacity.NewServerLoss(server, 1, thresholds, load+100e6)
+	c := capacity.NewServerLoss(server, 1, thresholds)
 	if want := capacity.Require(server, thresholds).Amounts(); c.OneDown.Amounts != want {
 		t.Errorf("with one down, the server needs %+v, want the requirements %+v", c.OneDown.Amounts, want)
 	}
@@ -77,11 +77,12 @@ func TestClusterStates(t *testing.T) {
 		t.Errorf("all up: %+v, one removed: %+v; want 12 of the 60 replicas, and then at least 15", c.AllUp, c.OneRemoved)
 	}
 	const stored = 12.0 / 20 * 5000 * (2048 + 64) * 7 * 86400
-	if math.Abs(c.RefillSeconds-stored/100e6) > 1 {
-		t.Errorf("the refill takes %v s, want %v", c.RefillSeconds, stored/100e6)
+	got := capacity.RestartOn(server, 1e6, load+100e6).Replacement
+	if math.Abs(got.Seconds/(stored/100e6)-1) > 0.001 {
+		t.Errorf("a replacement takes %v s, want %v", got.Seconds, stored/100e6)
 	}
-	if _, got := capacity.Refill(server, load/2); got != 0 {
-		t.Errorf("an overloaded volume refills in %v s, want no estimate", got)
+	if got := capacity.RestartOn(server, 1e6, load/2).Replacement; !got.Never {
+		t.Errorf("on an overloaded volume, a replacement is %+v, want one that never ends", got)
 	}
 }
 
@@ -99,6 +100,7 @@ func TestElectionsNeedALatencyBehindASmallSemaphore(t *testing.T) {
 
 func TestTypesWhoseFsyncIsTooSlowAreNotRecommended(t *testing.T) {
 	w := growingStreams()
+	w.Streams[0].Count = 10 // with more, a replacement needs more throughput than gp2 has
 	w.Server.Semaphore = 4
 	for consumers, want := range map[int][]string{100: nil, 700: {"gp2", "gp3-provisioned"}} {
 		w.Streams[0].Consumers[0].Count = consumers

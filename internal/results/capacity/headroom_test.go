@@ -73,9 +73,10 @@ func TestHeadroomResource(t *testing.T) {
 		want      capacity.Resource
 		low, high float64
 	}{
-		{"gp3", checkOf(t, 3000, 126e6, 126e6, nil), capacity.Throughput, 20, 31.5},
-		{"slow reads", checkOf(t, 3000, fast, 126e6, nil), capacity.Throughput, 20, 31.5},
-		{"300 IOPS", checkOf(t, 300, fast, fast, nil), capacity.IOPS, 0.05, 0.15},
+		// A replacement needs 57 MB/s of the 101 that the margin leaves, and the load takes 2.4 at each multiple.
+		{"gp3", checkOf(t, 3000, 126e6, 126e6, nil), capacity.Throughput, 17, 19},
+		{"slow reads", checkOf(t, 3000, fast, 126e6, nil), capacity.Throughput, 17, 19},
+		{"300 IOPS", checkOf(t, 300, fast, fast, nil), capacity.IOPS, 0.005, 0.015},
 		{"too few IOPS for an election", checkOf(t, 20, fast, fast, nil), capacity.IOPS, 0, 0},
 		// A week at 1,000 msg/s takes 613 GiB, and JetStream uses three quarters of the volume.
 		{"a week of messages", checkOf(t, 1e6, fast, fast, keepsAWeek), capacity.Space, 0.6, 0.65},

@@ -1,7 +1,10 @@
 package capacity
 
 import (
+	"slices"
+
 	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 )
 
@@ -30,10 +33,17 @@ func FindDecidingKeys(w workload.Workload) *DecidingKeys {
 	if d.Groups == nil {
 		return nil
 	}
-	d.Assumed = Require(w, profiles.ForVolume(w)).Throughput.Required
-	d.Filled = Require(filled, profiles.ForVolume(filled)).Throughput.Required
+	d.Assumed = throughputForLoad(w)
+	d.Filled = throughputForLoad(filled)
 	if d.Filled <= workload.Margin*d.Assumed {
 		return nil
 	}
 	return &d
+}
+
+// throughputForLoad returns the bytes per second that w requires apart from a replacement. Any bucket with old blocks
+// needs the same for that, so the assumed keys are only stated.
+func throughputForLoad(w workload.Workload) float64 {
+	aboutReplacement := func(t profiles.Threshold) bool { return t.Metric == metrics.ReplacementWait }
+	return Require(w, slices.DeleteFunc(profiles.ForVolume(w), aboutReplacement)).Throughput.Required
 }

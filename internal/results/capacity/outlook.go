@@ -47,6 +47,8 @@ type Outlook struct {
 	// Warns reports that something runs out within the period, that streams without limits fill a storage limit, or that
 	// the memory may be too small. Unlike Status, it says so even if something else is unknown.
 	Warns bool `json:"-"`
+	// LacksMemory reports that a server with today's load cannot run or catch up within the user's memory limit.
+	LacksMemory bool `json:"-"`
 	// Unjudged reports that the given volume may be short of Forecast.Unknown, may exceed an Unmodeled threshold, or
 	// may not suffice for a server that was not read.
 	Unjudged     bool             `json:"-"`
@@ -78,6 +80,8 @@ func NewOutlook(r Request) (Outlook, error) {
 		volume = r.Volume.Supply()
 	}
 	o.Recovery = newSizing(load, r.Thresholds).recoveryOn(*volume.Limits)
+	today := r.loadIn(0)
+	o.LacksMemory = today.Server.MemoryRisk(memoryOn(today, *volume.Limits)) == workload.MemoryTooLow
 	o.decide(r.Volume)
 	return o, nil
 }
@@ -106,7 +110,7 @@ func (o *Outlook) decide(given GivenVolume) {
 		o.Workload.Server.MemoryRisk(o.Recovery.Memory) != workload.MemorySuffices
 	o.Unjudged = given.Size > 0 && (len(o.Forecast.Unknown) > 0 || len(o.Unmodeled) > 0 || o.ServerLoss.HasUnreadServers())
 	switch {
-	case o.Forecast.Status() == results.Fail:
+	case o.Forecast.Status() == results.Fail, o.LacksMemory:
 		o.Status = results.Fail
 	case o.Unjudged, o.Missing.Any():
 		o.Status = results.Incomplete

@@ -67,8 +67,8 @@ func TestRestartDoesNotDecide(t *testing.T) {
 		gib      int64
 		missed   []metrics.Metric
 	}{
-		"a week of messages":    {weekOfMessages(), 889, []metrics.Metric{metrics.CrashRecovery}},
-		"long duplicate window": {longWindow, 889, []metrics.Metric{metrics.Startup, metrics.CrashRecovery}},
+		"a week of messages":    {weekOfMessages(), 889, []metrics.Metric{metrics.CrashRecovery, metrics.ReplacementTime}},
+		"long duplicate window": {longWindow, 889, []metrics.Metric{metrics.Startup, metrics.CrashRecovery, metrics.ReplacementTime}},
 		"1,000 quiet streams":   {quietStreams(), 1, nil},
 		"cached bucket":         {cachedBucket(), 5, []metrics.Metric{metrics.WarmupWait}},
 	} {

@@ -28,7 +28,7 @@ type Recovery struct {
 // PodSettings are the settings with which Kubernetes lets a server stop, start and catch up.
 type PodSettings struct {
 	// FailureThreshold is that of the startup probe. It leaves out the streams of unknown size.
-	FailureThreshold int64 `json:"failure_threshold"`
+	FailureThreshold int64 `json:"failure_threshold,omitempty"`
 	// GracePeriod is terminationGracePeriodSeconds.
 	GracePeriod int64 `json:"grace_period_seconds"`
 	// MemoryLimit and GoMemLimit are in bytes.
@@ -86,13 +86,18 @@ func worseReplacement(a, b *workload.Replacement) *workload.Replacement {
 func (s sizing) recoveryOn(limits volumetype.Limits) Recovery {
 	throughput := limits.Throughput
 	restart := s.restartOn(limits.Reads.Sustained, throughput.Sustained)
-	fastest := throughput.OneMinuteRate()
-	r := Recovery{AfterCrash: restart.CrashRecovery, Memory: s.workload.MemoryNeed(fastest, fastest)}
+	r := Recovery{AfterCrash: restart.CrashRecovery, Memory: memoryOn(s.workload, limits)}
 	if s.workload.Replicated() {
 		r.Replacement = &restart.Replacement
 	}
 	s.addAdvice(&r, restart.longestStart(), limits.Writes.Sustained, throughput.Sustained)
 	return r
+}
+
+// memoryOn returns the memory that a server of w needs on a volume, whose burst credits also speed up a copy.
+func memoryOn(w workload.Workload, limits volumetype.Limits) workload.MemoryNeed {
+	fastest := limits.Throughput.OneMinuteRate()
+	return w.MemoryNeed(fastest, fastest)
 }
 
 // addAdvice sets ForQuickAcks and Pod, for a volume with some IOPS and bytes per second.

@@ -120,7 +120,7 @@ func TestRequirementsPass(t *testing.T) {
 				for _, excess := range []float64{1, 1.2} {
 					for _, f := range evaluate.Run(v.run(t, w, excess)).Problems() {
 						statedSyncWarning := f.Metric() == metrics.WriteFullStateSync && f.Outcome == evaluate.Warned
-						if f.AboutColdStart() || statedSyncWarning {
+						if f.AboutColdStart() || statedSyncWarning || f.Rule == evaluate.RuleMemory {
 							continue // it is a stated consequence
 						}
 						t.Errorf("%s %+v at %v times the formula's demand: %s %s", name, v, excess, f.ID(), f.Outcome)
@@ -151,9 +151,10 @@ func TestRequirementsNameWhatDecides(t *testing.T) {
 		of     func(capacity.Requirements) capacity.Requirement
 		want   capacity.Purpose
 	}{
-		{"idle", func(g *group) { g.Rate, g.Consumers = 1, nil }, throughputOf, capacity.ForBlockLoad},
+		{"idle", func(g *group) { g.Rate, g.Consumers = 1, nil }, throughputOf, capacity.ForReplacement},
+		{"idle with one replica", func(g *group) { g.Rate, g.Replicas = 1, 1 }, throughputOf, capacity.ForBlockLoad},
 		{"many idle streams", func(g *group) { g.Rate, g.Count = 1, 10_000 }, iopsOf, capacity.ForElection},
-		{"large messages", func(g *group) { g.Size, g.Count = 64<<10, 16 }, throughputOf, capacity.ForSteadyLoad},
+		{"large messages", func(g *group) { g.Size, g.Count = 128<<10, 16 }, throughputOf, capacity.ForSteadyLoad},
 		{"one busy stream", func(g *group) { g.Size, g.Count = 64<<10, 1 }, throughputOf, capacity.ForPeriodicSync},
 	} {
 		w := runtest.Workload()

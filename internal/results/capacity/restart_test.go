@@ -37,18 +37,19 @@ func TestRecoveryAgreesWithRealServers(t *testing.T) {
 }
 
 // Each of the two streams has a million messages, and gets 100 new ones per second.
-func TestRefillCountsTheFsyncsOfOlderServers(t *testing.T) {
+func TestReplacementCountsTheFsyncsOfOlderServers(t *testing.T) {
 	g := workload.StreamGroup{Count: 2, Rate: 200, Size: 936, Replicas: 3, Stored: 2e9}
+	const cpuSeconds = 20
 	for _, tt := range []struct {
 		server workload.Server
 		want   float64
 	}{
 		{workload.Server{SyncInterval: workload.SyncAlways, FsyncPerMessage: true}, 1e6 / (500 - 100)},
-		{workload.Server{SyncInterval: workload.SyncAlways}, 2},
-		{workload.Server{FsyncPerMessage: true}, 2},
+		{workload.Server{SyncInterval: workload.SyncAlways}, cpuSeconds},
+		{workload.Server{FsyncPerMessage: true}, cpuSeconds},
 	} {
 		w := workload.Workload{Server: tt.server, Streams: []workload.StreamGroup{g}}
-		if _, got := capacity.Refill(w, 1e9); math.Abs(got/tt.want-1) > 0.02 {
+		if got := capacity.RestartOn(w, 1e6, 1e9).Replacement.Seconds; math.Abs(got/tt.want-1) > 0.02 {
 			t.Errorf("%+v: %.1f s, want %.1f s", tt.server, got, tt.want)
 		}
 	}

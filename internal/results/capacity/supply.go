@@ -17,8 +17,6 @@ type Supply struct {
 	Size, FsyncLatency float64
 	// minFsyncLatency is a lower bound on an unknown FsyncLatency, or 0.
 	minFsyncLatency float64
-	// provisioned reports that Limits are the most that can be provisioned, of which the user will order what is required.
-	provisioned bool
 	// longQueue reports that the device does not limit its queue of writeback; see workload.WritebackBurst.
 	longQueue bool
 	// writebackAge is that of the machine on which the volume was measured, or 0.

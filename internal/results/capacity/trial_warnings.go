@@ -35,9 +35,11 @@ func followsFromSize(run *results.Run, f evaluate.Finding) bool {
 	}
 	idle := scaledRun(run, minGrowth)
 	switch {
-	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleStorageLimit:
+	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleStorageLimit, f.Rule == evaluate.RuleMemory:
 		return hasFindingLike(evaluate.Run(idle).With(evaluate.Warned), f)
-	case f.Metric() == metrics.CrashRecovery && f.Value != nil:
+	case f.Metric() == metrics.ReplacementWait:
+		return !f.Threshold.Passes(evaluate.WaitWithoutLoad(idle))
+	case (f.Metric() == metrics.CrashRecovery || f.Metric() == metrics.ReplacementTime) && f.Value != nil:
 		remaining := float64(idle.Workload.StoreSize()) / float64(run.Workload.StoreSize())
 		return remaining >= 1/SameSize || !f.Threshold.Passes(*f.Value*remaining)
 	}

@@ -150,7 +150,8 @@ func TestRecordedSetups(t *testing.T) {
 			t.Parallel()
 			run := runtest.Read(t, filepath.Join(dir, name+".json.zst"))
 			run.Thresholds = slices.DeleteFunc(profiles.ForVolume(run.Workload), func(threshold profiles.Threshold) bool {
-				return threshold.Metric == metrics.FsyncSlowdown // the recordings have no fsyncs under load
+				// The recordings have no fsyncs under load, and no server of those clusters was replaced.
+				return slices.Contains([]metrics.Metric{metrics.FsyncSlowdown, metrics.ReplacementWait, metrics.ReplacementTime}, threshold.Metric)
 			})
 			run.Host.Writeback = nil // the lab wrote the real servers' files back as a kernel with the defaults does
 			got := Run(run)

@@ -83,6 +83,10 @@ func inputsOf(f Finding) []metrics.Metric {
 		return []metrics.Metric{metrics.WriteThroughput, metrics.ReadThroughput, metrics.DemandWriteThroughput, metrics.BlockLoad}
 	case metrics.WritebackWait:
 		return []metrics.Metric{metrics.WriteThroughput}
+	case metrics.ReplacementWait:
+		return []metrics.Metric{metrics.ReadThroughput, metrics.CatchupBlockLoad}
+	case metrics.ReplacementTime:
+		return []metrics.Metric{metrics.ReadThroughput, metrics.WriteThroughput}
 	case metrics.FsyncSlowdown: // it depends on the order of latencies in time; see TestSlowPeriods
 		return nil
 	case metrics.WarmupWait:

@@ -14,7 +14,7 @@ import (
 // savedCatchup returns a real check whose catch-up ran the workload's whole load, after a change to that load.
 func savedCatchup(t *testing.T, change func(*workload.StreamGroup)) *results.Run {
 	t.Helper()
-	run := readSaved(t, "verdicts/reduced-catchup")
+	run := withoutMemoryLimit(readSaved(t, "verdicts/reduced-catchup"))
 	load := run.StepOf(metrics.CatchupTime).Load
 	*load = run.Workload.CatchupLoad(workload.OutageStored)
 	change(&load.Streams[0])
@@ -58,7 +58,7 @@ func TestWholeCatchupPasses(t *testing.T) {
 // The file has no size for its catch-up, whose three rounds copied about 189 MiB each.
 func TestSavedReducedCatchup(t *testing.T) {
 	t.Parallel()
-	run := readSaved(t, "verdicts/reduced-catchup")
+	run := withoutMemoryLimit(readSaved(t, "verdicts/reduced-catchup"))
 	if mib := run.StepOf(metrics.CatchupTime).Load.Stored() >> 20; mib < 189 || mib > 200 {
 		t.Errorf("the catch-up had %d MiB", mib)
 	}
@@ -82,7 +82,7 @@ func TestReducedCatchupNamesItsLimit(t *testing.T) {
 		measure.ResourceMemory: "memory", measure.ResourceSpace: "free space", measure.ResourceDuration: "--duration",
 		measure.ResourceCPUs: "CPUs",
 	} {
-		run := readSaved(t, "verdicts/reduced-catchup")
+		run := withoutMemoryLimit(readSaved(t, "verdicts/reduced-catchup"))
 		run.Steps[len(run.Steps)-1].LimitedBy = resource
 		evidence := ReducedSizeEvidence(run)
 		fix := ReducedSizeFix(run)

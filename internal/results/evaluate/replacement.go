@@ -63,18 +63,28 @@ func ReplacementOf(run *results.Run) *workload.Replacement {
 	return &r
 }
 
+// WaitWithoutLoad returns the seconds for which a replacement would delay a publish if the volume had no other load.
+func WaitWithoutLoad(run *results.Run) float64 {
+	volumes, ok := catchupVolumesOf(run)
+	if !ok {
+		return 0
+	}
+	volumes.Utilization = 0
+	return run.Workload.Replacement(volumes).Wait
+}
+
 // catchupReadings returns the waits that a run has measured during its catch-up.
 func catchupReadings(run *results.Run) measure.Readings {
 	return slices.Concat(run.Rounds.Readings(metrics.CatchupBlockLoad), run.Rounds.Readings(metrics.CatchupBlockWrite))
 }
 
-// replacementWait derives the longest wait of a publish. The catch-up must have run, unless there is no old block to send.
+// replacementWait derives the longest wait of a publish. If the run has a step with a catch-up, that must have run.
 func replacementWait(run *results.Run) (derivation, bool) {
 	r := ReplacementOf(run)
 	measured := catchupReadings(run)
 	step := run.StepOf(metrics.ReplacementWait)
 	ranCatchup := len(measured) > 0 || !step.Measures(metrics.CatchupBlockLoad)
-	if r == nil || step.Name == "" || step.Skipped || !ranCatchup {
+	if r == nil || step.Skipped || !ranCatchup {
 		return derivation{}, false
 	}
 	if len(measured) > 0 && r.Wait == measured.Merged().Max() {
@@ -130,11 +140,14 @@ func replacementTimeEvidence(run *results.Run, f Finding) string {
 }
 
 // MemoryNeedOf returns the memory that a server needs on the volume of a run, or on one with a throughput in bytes per
-// second if that is faster. The rates are those that were measured, because a copy also runs on burst credits.
+// second if that is faster. The highest measured rates count, because a copy also runs on burst credits.
 func MemoryNeedOf(run *results.Run, throughput float64) workload.MemoryNeed {
 	rateOf := func(metric metrics.Metric) float64 {
-		alone := capacityOf(metric, run.Alone.Readings(metric))
-		return max(throughput, CapacityOf(&run.Recording, metric).Value, alone.Value)
+		highest := throughput
+		for _, r := range slices.Concat(run.Rounds.Readings(metric), run.Alone.Readings(metric)) {
+			highest = max(highest, r.HighestRate())
+		}
+		return highest
 	}
 	return run.Workload.MemoryNeed(rateOf(metrics.ReadThroughput), rateOf(metrics.WriteThroughput))
 }

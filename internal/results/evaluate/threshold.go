@@ -252,8 +252,9 @@ func (c *decision) requireBothEnds(values ...float64) {
 // setMissing sets the outcome of a metrics.Derived metric that lacks its demand or its capacity.
 func (c *decision) setMissing() {
 	needsDemand := !c.Check().withoutDemand
-	// The run lacks evidence without the throughput, so a warning that only uses it adds nothing to that.
-	lacksThroughput := c.Metric() == metrics.FsyncSlowdown && len(c.run.Rounds.Readings(metrics.WriteThroughput)) == 0
+	// The run lacks evidence without the throughput, so a threshold that only uses it adds nothing to that.
+	usesThroughput := slices.Contains([]metrics.Metric{metrics.FsyncSlowdown, metrics.ReplacementWait, metrics.ReplacementTime}, c.Metric())
+	lacksThroughput := usesThroughput && len(c.run.Rounds.Readings(metrics.WriteThroughput)) == 0
 	switch {
 	case c.run.StepOf(c.Metric()).Skipped, lacksThroughput, needsDemand && c.run.WorkloadStep().Skipped:
 		c.Outcome = Skipped

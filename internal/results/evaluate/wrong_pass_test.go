@@ -23,6 +23,12 @@ func readSaved(t *testing.T, name string) *results.Run {
 	return runtest.ReadFile(t, "../testdata/"+name+".json.zst").Check.Volumes[0]
 }
 
+// withoutMemoryLimit removes the memory limit of a run whose servers could not catch up within it.
+func withoutMemoryLimit(run *results.Run) *results.Run {
+	run.Workload.Server.Memory = 0
+	return run
+}
+
 func TestSavedWrongPasses(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -36,7 +42,7 @@ func TestSavedWrongPasses(t *testing.T) {
 		{"verdicts/lvm-queue", "", 0, fail, "writeback_wait"},
 		{"verdicts/shared-collapse", "", 0, inconclusive, "iops_share"},
 		{"verdicts/stall-hides-fall", "", 0, inconclusive, "iops_share"},
-		{"verdicts/reduced-catchup", "", 0, inconclusive, "catchup_memory"},
+		{"verdicts/reduced-catchup", "", 0, fail, "server-memory"},
 		{"released/second/throttled-member", "", 0, fail, "iops_share"},
 		{"corpus/sync-always", "gp2", 10 * gib, fail, "iops_share"},
 	} {
@@ -58,7 +64,7 @@ func TestSavedWrongPasses(t *testing.T) {
 // The device completed 907 writes and 2 reads per second, of the 2,379 that the stores requested.
 func TestSyncAlwaysThatKeptUp(t *testing.T) {
 	t.Parallel()
-	run := readSaved(t, "released/second/sync-always-238")
+	run := withoutMemoryLimit(readSaved(t, "released/second/sync-always-238"))
 	if used := *ValueOf(run, metrics.IOPSUtilization); math.Round(100*used) != 91 || Run(run).Status != warn {
 		t.Errorf("%v with %.0f%% of the IOPS used, want a warning with 91%%", Run(run).Status, 100*used)
 	}
@@ -123,7 +129,7 @@ func withThreshold(t *testing.T, run *results.Run, text string) *results.Run {
 func TestThresholdsRemoveNoGuardSilently(t *testing.T) {
 	t.Parallel()
 	onPool := func() *results.Run {
-		run := readSaved(t, "released/second/sync-always-238")
+		run := withoutMemoryLimit(readSaved(t, "released/second/sync-always-238"))
 		run.Volume.Device.Kind = "Ceph RBD"
 		return run
 	}

@@ -42,6 +42,20 @@ type Saturation struct {
 	Unsettled bool `json:"falling,omitempty"`
 }
 
+// HighestRate returns the rate of the fastest window of a reading, or its value if it has no windows.
+func (r Reading) HighestRate() (highest float64) {
+	if r.Value != nil {
+		highest = *r.Value
+	}
+	if r.Saturation == nil {
+		return highest
+	}
+	for _, w := range r.Saturation.Windows {
+		highest = max(highest, w.Rate)
+	}
+	return highest
+}
+
 // RateWindow is a part of a Saturation.
 type RateWindow struct {
 	Seconds float64 `json:"seconds"`

@@ -26,6 +26,9 @@ func Complete(run *results.Run) *results.Run {
 	const loadSeconds = 8
 	measured := slices.Clone(healthyValues)
 	for _, t := range profiles.Omitted(run.Thresholds, profiles.ForVolume(run.Workload)) {
+		if t.Metric == metrics.ReplacementWait && run.StepOf(metrics.ReadThroughput).Name == "" { // it derives from that
+			continue
+		}
 		t.Why = "test rationale"
 		t.Source = ""
 		run.Thresholds = append(run.Thresholds, t)

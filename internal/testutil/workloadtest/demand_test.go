@@ -17,7 +17,8 @@ func TestDemandCasesCoverEveryField(t *testing.T) {
 	base := fieldsOf(reflect.ValueOf(cases[0].Workload), "")
 	// The limits of accounts cause only warnings, and no run applies them.
 	maps.DeleteFunc(base, func(path string, _ reflect.Value) bool { return strings.HasPrefix(path, ".Accounts.") })
-	delete(base, ".Server.MaxHAAssets") // nor does any run apply this limit
+	delete(base, ".Server.MaxHAAssets") // nor does any run apply these limits
+	delete(base, ".Server.GoMemLimit")
 	// Only the busiest server of a cluster is run, and its workload is an ordinary one.
 	for _, path := range []string{
 		".Servers", ".Partial", ".Server.UniqueTag", ".Streams.Pinned", ".Streams.UnevenConsumers", ".Streams.Layout",
