@@ -136,7 +136,8 @@ func keyIndexes(w workload.Workload) []sampleGroup {
 	for _, g := range w.Streams {
 		g.Keys = g.EffectiveKeys() // before the settings that it depends on are changed
 		g.Size = 1
-		g.Config = workload.StreamConfig{}
+		// With any limit per subject, a starting server also compares each key with that limit.
+		g.Config = workload.StreamConfig{MaxMsgsPerSubject: min(1, g.Config.MaxMsgsPerSubject)}
 		g.Stored = units.Size(int64(g.Keys) * g.RecordSize())
 		groups = append(groups, sampleGroup{StreamGroup: g, bytes: float64(g.Stored)})
 	}

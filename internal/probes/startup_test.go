@@ -74,6 +74,19 @@ func TestSampleOfOldBucket(t *testing.T) {
 	}
 }
 
+// The sample of an index has a limit per subject if its streams have one, because a start then visits every key.
+func TestSampleOfIndexKeepsLimit(t *testing.T) {
+	t.Parallel()
+	for history, want := range map[int]int{0: 0, 1: 1, 5: 1} {
+		g := group{Count: 1, Size: 100, Keys: 1000, Config: workload.StreamConfig{MaxMsgsPerSubject: history}}
+		index := keyIndexes(workload.Workload{Streams: []group{g}})[0]
+		keys := keysInTurn(index.StreamGroup, 1000)
+		if keys.limit != want || keys.of(999) != 999 {
+			t.Errorf("history %d: a limit of %d and %d keys, want %d and 1000", history, keys.limit, keys.of(999)+1, want)
+		}
+	}
+}
+
 func blockSizesOf(t *testing.T, s sampleStore) (sizes []int64) {
 	t.Helper()
 	paths, _ := filepath.Glob(filepath.Join(s.dir, "msgs", "*.blk")) // the pattern is valid
