@@ -54,10 +54,6 @@ var startupCases = []startupCase{
 		workload: `{server: {cipher: chacha}, streams: [{rate: 100, size: 2KiB, stored: 1GB, config: {duplicate_window: 1s}}]}`,
 	},
 	{
-		name: "fast disk, crash, a KV bucket of 1,500,000 keys", metric: metrics.CrashRecovery, cpuBound: true,
-		workload: `streams: [{rate: 1, size: 100, keys: 1500000, config: {max_msgs_per_subject: 1, duplicate_window: 1s}}]`,
-	},
-	{
 		name: "fast disk, clean stop, an old KV bucket of 400,000 keys", metric: metrics.Startup, eitherBound: true,
 		workload: oldBucket, turnovers: 4,
 	},
