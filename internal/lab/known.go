@@ -99,9 +99,6 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"placement", "one-large", pessimistic, worstPlacementReason},
 	{"placement", "uneven", pessimistic, worstPlacementReason},
 
-	{"startup", "fast disk, crash, a KV bucket of 1,500,000 keys", pessimistic,
-		"check and plan count twice the bytes of the values, which an old bucket takes. The real bucket is new."},
-
 	{"throughput", "ext4, flush 10ms, bandwidth 125MB/s", pessimistic,
 		"check syncs its writes and fio does not, which costs 12% with slow flushes."},
 	{"throughput", "ext4, iops 150 per 256KiB, data=journal", pessimistic,

@@ -32,6 +32,10 @@ const (
 	rebuildPerMessage = 120e-9
 	rebuildPerKey     = 630e-9
 	scanPerMessage    = 260e-9
+	// The index of a KV bucket is loaded at every start. After a crash, the values that were replaced are deleted again.
+	// Both figures are from an old bucket of 400,000 keys.
+	loadPerKey     = 650e-9
+	deletePerValue = 4e-6
 	// restartCPUs is the number of CPUs that a server is assumed to have. Each stream can use only one.
 	restartCPUs = 2
 )
@@ -146,11 +150,13 @@ func startCPUTime(server workload.Server, g workload.StreamGroup, metric metrics
 	record := float64(g.RecordSize())
 	window := g.WindowBytes(server.BlockSize(g))
 	scan := window * (cost.scan + scanPerMessage/record)
+	keys := float64(g.EffectiveKeys())
 	if metric == metrics.Startup {
-		return scan + window*readPerByte
+		return scan + window*readPerByte + keys*loadPerKey
 	}
 	store := max(window, float64(g.StoreSize()))
-	rebuild := store*(cost.rebuild+rebuildPerMessage/record) + float64(g.EffectiveKeys())*rebuildPerKey
+	rebuild := store*(cost.rebuild+rebuildPerMessage/record) + keys*rebuildPerKey
+	rebuild += keys * float64(g.History()) * deletePerValue
 	return scan + rebuild + store*readPerByte
 }
 
