@@ -208,7 +208,7 @@ func (c *catchupRound) publishFor(ctx context.Context, duration time.Duration) (
 			return load.Tally{}, nil
 		}
 		const warmup = 0
-		return load.Run(ctx, c.openLoop(group, warmup, duration), func(_ int, n int64) error {
+		return load.RunRequests(ctx, c.openLoop(group, warmup, duration), func(n int64, _ time.Time) error {
 			return c.publishOne(group, n)
 		})
 	})

@@ -260,6 +260,7 @@ func workloadRuns(t *testing.T) []flagRun {
 			s := r.Workload.Server
 			return s.FsyncPerMessage && s.FixedSemaphore && r.semaphore(write) == s.Semaphore && s.Semaphore < 4096
 		}},
+		{"--gomemlimit=3GiB", write, func(r checkResult) bool { return r.Workload.Server.GoMemLimit == 3<<30 }},
 		{"--volume-type=gp2", write, func(r checkResult) bool { return r.VolumeType.Name == "gp2" }},
 		{"--volume-size=200GiB", write, func(r checkResult) bool { return r.VolumeType.IOPS == 600 }},
 		{"--instance-type=m6i.8xlarge", write, func(r checkResult) bool {
