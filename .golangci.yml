@@ -155,7 +155,7 @@ linters:
       analyze-types: true
       forbid:
         # A report asks results/capacity for a finished answer, such as an Outlook, a Fix or a Headroom.
-        - pattern: '^(capacity\.(Assess|Require|NewRecommendation|NewServerLoss|VolumeSize|WarmupThroughput|RefillSeconds)|workload\.Workload\.At)$'
+        - pattern: '^(capacity\.(Assess|Require|NewRecommendation|NewServerLoss|VolumeSize|WarmupThroughput)|workload\.Workload\.(At|Replacement|MemoryNeed))$'
           msg: reports size nothing
         - { pattern: '^(os|syscall)\.Exit$', msg: only main exits }
         - { pattern: '^(panic|log\.(Fatal|Panic).*)$', msg: return an error }

@@ -47,7 +47,7 @@ podTemplate:
             # - --instance-type=Standard_D4s_v5
           terminationMessagePolicy: FallbackToLogsOnError
           # The server's own, so that the pod's scheduling and QoS class do not change. A default
-          # check needs 576Mi. With less than a workload needs, the check refuses to start, and its log
+          # check needs 512Mi. With less than a workload needs, the check refuses to start, and its log
           # states the need: then replace this template with limits that cover it.
           resources:
             $tplYaml: "{{ toJson (.Values.container.merge.resources | default .Values.container.resources) }}"

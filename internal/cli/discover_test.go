@@ -339,7 +339,7 @@ func TestDefinitionFiles(t *testing.T) {
 			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB", "", exitFail,
 			[]string{"Raise max_file of account APP from 20.0 GiB to at least 30GiB"},
 		},
-		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", exitPass, []string{"hold the stream. Assumes"}},
+		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", exitPass, []string{"hold the stream. Risks"}},
 		{"--nats-config store-dir-variable.conf", "--sync always", exitPass, nil},
 		{"--profile five-servers.yaml", "", exitPass, []string{"on each server that holds all 62 streams"}},
 		{"--profile five-servers.yaml --rate 4k", "", exitPass, []string{"r3: 2,900 msg/s", "r1: 1,000 msg/s", "kv: 100 msg/s"}},

@@ -49,7 +49,7 @@ func TestPlanCoversRealLayouts(t *testing.T) {
 		{"--streams 10 --replicas 1 --rate 10k --consumers 200 --stream-config max_age=7d --servers 5", 10, 8882, "R1 streams go to"},
 		{"--streams 20 --replicas 1 --consumers 0 --stream-config max_bytes=10GiB --servers 5", 20, 291, "R1 streams go to"},
 		{grown, 5, 218, "No stream is on 2 of the 5 servers"},
-		{grown + " --servers 5", 5, 218, "each server needs 77 IOPS, 20 MB/s and 131 GiB"},
+		{grown + " --servers 5", 5, 218, "each server needs 216 IOPS, 56.4 MB/s and 131 GiB"},
 		{savedProfile(t, grown) + " --servers 7", 5, 218, "No stream is on 4 of the 7 servers"},
 		{r1, 5, 73, "The busiest server is n5"},
 		{r1 + " --servers 5", 5, 73, "The busiest server is n5"},
@@ -80,10 +80,15 @@ func TestPlanCoversRealLayouts(t *testing.T) {
 }
 
 func TestStreamsOnOtherServersHideNoNeed(t *testing.T) {
-	for name, throughput := range map[string]float64{"queue": 206e6, "writeback": 55.3e6} {
-		for _, file := range []string{name + "-alone.yaml", name + "-plus.yaml"} {
-			if got := requirementsOf(t, "--profile "+clusters+file).Throughput.Required; got != throughput {
-				t.Errorf("%s needs %v bytes/s, want %v", file, got, throughput)
+	for _, tt := range []struct {
+		name       string
+		purpose    capacity.Purpose
+		throughput float64
+	}{{"queue", capacity.ForBacklog, 206e6}, {"writeback", capacity.ForWriteback, 55.3e6}} {
+		for _, file := range []string{tt.name + "-alone.yaml", tt.name + "-plus.yaml"} {
+			need := requirementsOf(t, "--profile "+clusters+file).Throughput
+			if got := need.Of(tt.purpose); got != tt.throughput || need.Required < got {
+				t.Errorf("%s needs %v bytes/s for %s and %v in all, want %v", file, got, tt.purpose, need.Required, tt.throughput)
 			}
 		}
 	}

@@ -27,8 +27,7 @@ var releasedExitCodes = map[string]int{
 	"check": exitPass, "failed": exitFail, "gated": exitFail, "incomplete": exitInconclusive, "cluster": exitPass,
 	"plan": exitPass, "bench": exitPass,
 	"earlier/run05": exitPass, "earlier/deg-bw50": exitFail, "earlier/deg-fio-burst": exitPass,
-	"second/own-stalls": exitFail, "second/pool-fail": exitFail, "second/sync-always-238": exitPass, "second/plan": exitPass,
-	"second/bench": exitPass,
+	"second/own-stalls": exitFail, "second/pool-fail": exitFail, "second/plan": exitPass, "second/bench": exitPass,
 }
 
 // jsonObject is a decoded JSON object.
@@ -168,10 +167,20 @@ func TestNewThresholdLeavesSavedRunComplete(t *testing.T) {
 	}
 }
 
-// One of these volumes was too slow, which the mean of all three hid.
 func TestChangedVerdictIsShownAndKept(t *testing.T) {
 	t.Parallel()
-	path := released("second/throttled-member.json.zst")
+	// One of these volumes was too slow, which the mean of all three hid.
+	checkWarnsNoLonger(t, released("second/throttled-member.json.zst"))
+	// These servers have too little memory to replace one.
+	checkWarnsNoLonger(t, released("second/sync-always-238.json.zst"))
+	if summary, _ := executeRoot(t, "report", released("check.json.zst"), "--json"); strings.Contains(summary, "recorded_verdict") {
+		t.Error("a verdict that has not changed is given twice")
+	}
+}
+
+// checkWarnsNoLonger tests a result file that was saved with a WARN, and that fails today.
+func checkWarnsNoLonger(t *testing.T, path string) {
+	t.Helper()
 	rewritten, _ := executeRoot(t, "report", path, "-o", "json") // it exits 3
 	want := savedObject(t, path)
 	want["recorded_verdict"] = want["verdict"]
@@ -188,9 +197,6 @@ func TestChangedVerdictIsShownAndKept(t *testing.T) {
 	}
 	if text, _ := executeRoot(t, "report", path); !strings.Contains(text, "first saved with the verdict WARN") {
 		t.Errorf("the report lacks the recorded verdict:\n%s", text)
-	}
-	if summary, _ := executeRoot(t, "report", released("check.json.zst"), "--json"); strings.Contains(summary, "recorded_verdict") {
-		t.Error("a verdict that has not changed is given twice")
 	}
 }
 

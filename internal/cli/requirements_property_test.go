@@ -111,6 +111,9 @@ func TestPropertiesOfPlans(t *testing.T) {
 func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r report.Requirements) {
 	for _, v := range r.With(capacity.Recommended) {
 		flags := fmt.Sprintf("%s --fail-on warn --volume-type %s --volume-size %dGiB", p.growthFlags(), v.Name, v.MinSize>>30)
+		// A faster volume takes more memory during a catch-up, so this one has its own advice.
+		advice, _ := planOf(t, p.workload, flags)
+		flags += fmt.Sprintf(" --memory-limit %.0f --gomemlimit %.0f", advice.Recovery.Pod.MemoryLimit, advice.Recovery.Pod.GoMemLimit)
 		given, code := planOf(t, p.workload, flags)
 		want := exitPass
 		if len(v.Unknown) > 0 {

@@ -34,7 +34,7 @@ func TestRequirementsFitOneScreen(t *testing.T) {
 		"--rate 5 --size 200 --streams 2 --consumers 3 --replicas 1 --stream-config max_age=30d",
 		"--rate 80k --size 2KiB --streams 12 --consumers 24 --stored 1TiB",
 		"--sync always",
-		"--kind kv --keys 1000000 --memory-limit 512MiB",
+		"--kind kv --keys 1000000 --replicas 1 --memory-limit 1GiB",
 		"--kind kv --keys 1000000 --memory-limit 4GiB",
 		"--kind workqueue",
 		"--workload-from " + inRepository("docs/samples/orders.yaml") + " --rate 50 --sync default --cipher none",
@@ -67,12 +67,15 @@ func TestRequirementsExplainThemselves(t *testing.T) {
 		absent string
 	}{
 		{bigWorkload + " --stream-config max_age=6h", []string{
-			"283 MB/s and 1,825 GiB, on each of 3 servers that hold all 12 streams",
-			"270 MiB/s*", "1 MiB/s is 1.05 MB/s", "allow 3.1 h for it",
+			"304 MB/s and 1,825 GiB, on each of 3 servers that hold all 12 streams",
+			"290 MiB/s*", "1 MiB/s is 1.05 MB/s", "allow 4.7 h for a start or a replacement",
 			"(wbt_lat_usec). Without that, the volume needs",
 		}, "--threshold"},
+		{"--rate 40k --size 1500 --streams 6 --consumers 24 --fanout 2 --stream-config max_age=6h -v", []string{
+			"60 MB/s of messages cause 71.1 MB/s of writes and 62.6 MB/s of reads, at most 60% of what the volume delivers",
+		}, "--threshold"},
 		{bigWorkload + " --stream-config max_age=6h -v", []string{
-			"60 MB/s of messages cause 72.8 MB/s of writes and 62.6 MB/s of reads, at most 60% of what the volume delivers",
+			"When a server is replaced, a leader reads old blocks of 12 streams at once",
 			"from a model", "25% margin", "growth", "run a check", "--instance-type",
 		}, "--threshold"},
 		{"--replicas 1 --streams 10", []string{"all 10 streams", "give its size with --servers"}, "Recovery"},
@@ -80,7 +83,7 @@ func TestRequirementsExplainThemselves(t *testing.T) {
 		{"--stream-config max_age=1y", []string{"store less on each server"}, "failureThreshold"},
 		{"--stored 100TiB --sync always", []string{"No listed cloud volume is large enough", "65,536 GiB"}, "fast enough"},
 		{
-			"--kind kv --keys 1000000 --rate 2k --memory-limit 512MiB",
+			"--kind kv --keys 1000000 --rate 2k --memory-limit 512MiB --fail-on never",
 			[]string{"No listed cloud volume of this size is fast enough: Azure Ultra Disk has at most 10,000 MB/s"},
 			"large enough",
 		},

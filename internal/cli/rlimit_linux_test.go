@@ -14,7 +14,7 @@ func TestResourceLimits(t *testing.T) {
 		limit    uint64
 		advice   string
 	}{
-		"ulimit -n": {syscall.RLIMIT_NOFILE, 64, "ulimit -n 3858"}, // the most that any step needs
+		"ulimit -n": {syscall.RLIMIT_NOFILE, 64, "ulimit -n 3922"}, // the most that any step needs
 		"ulimit -f": {syscall.RLIMIT_FSIZE, 16 << 20, "ulimit -f 131072"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // heavyWorkload needs between 125 and 200 MB/s, which a P30 disk has.
-const heavyWorkload = "--rate 10k --size 4KiB --streams 20 --consumers 20 --stream-config max_age=1h"
+const heavyWorkload = "--rate 10k --size 4KiB --streams 6 --consumers 20 --stream-config max_age=1h"
 
 func TestRequirementsOnAnInstance(t *testing.T) {
 	const p30 = " --volume-type premium-ssd --volume-size 1TiB"

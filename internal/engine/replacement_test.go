@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -90,6 +91,9 @@ func TestFixForMemoryAllowsForTheFasterVolume(t *testing.T) {
 			t.Errorf("the report lacks %q:\n%s", want, text)
 		}
 	}
+	if pod := capacity.RecoveryOf(run.Whole()).Pod; pod.GoMemLimit != 3686<<20 {
+		t.Errorf("the Helm values %+v differ from the fix", pod)
+	}
 	fixed := newRequest(t, profiles.Default, manyStreams("memory_limit: 4.8GiB, gomemlimit: 3686MiB", "stored: 8GB"))
 	if v := evaluate.Run(volumeWith(301e6).check(t, fixed)); v.Status != results.Pass {
 		t.Errorf("with the fix: %v for %+v", v.Status, v.Problems())
@@ -120,5 +124,26 @@ func TestSlowReplacementDoesNotSteerAPlan(t *testing.T) {
 	verdict, c := gp3Volume().capacityOf(t, newRequest(t, profiles.Default, manyStreams("", "stored: 8GB")))
 	if verdict.Status != results.Warn || c.Recommended == nil || len(c.FixedWarnings) != 1 {
 		t.Errorf("%v with %+v, want a warning that remains at any rate, and a recommended load", verdict.Status, c)
+	}
+}
+
+// A run that warns of a wait suggests a threshold, with which the same volume passes.
+func TestSuggestedThresholdAcceptsTheWait(t *testing.T) {
+	for _, throughput := range []float64{200e6, 125e6, 100e6} {
+		req := newRequest(t, profiles.Default, manyStreams("", "stored: 8GB"))
+		text := reportText(t, volumeWith(throughput).check(t, req))
+		threshold, err := profiles.ParseThreshold(regexp.MustCompile(`replacement_wait<\d+s`).FindString(text))
+		must(t, err)
+		req.Thresholds = []profiles.Threshold{threshold}
+		if v := evaluate.Run(volumeWith(throughput).check(t, req)); v.Status != results.Pass {
+			t.Errorf("%v bytes/s with %v: %v for %+v", throughput, threshold, v.Status, v.Problems())
+		}
+	}
+}
+
+func TestStreamsWithOneReplicaDoNotFailForMemory(t *testing.T) {
+	req := newRequest(t, profiles.Default, manyStreams("memory_limit: 256MiB", "stored: 8GB, replicas: 1"))
+	if v := evaluate.Run(gp3Volume().check(t, req)); v.Status != results.Warn {
+		t.Errorf("%v for %+v, want a warning", v.Status, v.Problems())
 	}
 }

@@ -74,8 +74,8 @@ func (r checkBuilder) pageWith(worst problem) page.Page {
 	if r.Verdict.Status == results.Warn {
 		p.Answer.Add("Expect", r.describeExpectation())
 	}
-	if r.Verdict.Status == results.Pass { // any other answer needs the room for its problems
-		p.Answer.Add("Recovery", summarizeRecovery(r.recovery))
+	if r.Verdict.Status == results.Pass && !r.ignoresSlowReplacement() { // any other answer needs the room for its problems
+		p.Answer.Add("Recovery", summarizeRecovery(r.recovery, 0))
 	}
 	p.Answer = append(p.Answer, r.caveats()...)
 	p.Brief = worst.briefOthers()
@@ -156,6 +156,9 @@ func (r checkBuilder) caveats() (lines page.Lines) {
 	}
 	if loosened := evaluate.Loosened(run); qualifies && loosened != nil {
 		caveats = append(caveats, "a looser threshold on "+page.JoinNames(loosened)+" may hide a problem")
+	}
+	if qualifies && r.ignoresSlowReplacement() {
+		caveats = append(caveats, "the verdict leaves out a replacement, in which "+describeWait(*r.recovery.Replacement))
 	}
 	unknownDurability := func(one *results.Run) bool {
 		return one.Volume.Durability.State == system.DurabilityUnknown && one.Volume.Durability.Reason != ""

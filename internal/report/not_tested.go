@@ -77,9 +77,6 @@ func groupsOfUnknownSize(w workload.Workload) (names []string) {
 	return names
 }
 
-// allSizesKnown reports whether the full size of every stream group of w is known.
-func allSizesKnown(w workload.Workload) bool { return groupsOfUnknownSize(w) == nil }
-
 // hasColdReaders reports whether any consumer of w reads cold blocks.
 func hasColdReaders(w workload.Workload) bool {
 	return slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {

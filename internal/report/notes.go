@@ -251,7 +251,7 @@ func (r checkBuilder) fullScanNote() string {
 		return ""
 	}
 	stream := "the largest stream"
-	if !allSizesKnown(r.Run.Workload) {
+	if !r.Run.Workload.SizeKnown() {
 		stream += " of known size"
 	}
 	return fmt.Sprintf("a full scan of %s takes %s, for which a new filtered consumer or source can block its publishes",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
@@ -15,8 +16,9 @@ import (
 	"storebench/internal/text/units"
 )
 
-// summarizeRecovery returns the time, the wait and the memory of a replacement. It returns "" if r is nil or has none.
-func summarizeRecovery(r *capacity.Recovery) string {
+// summarizeRecovery returns the time and the memory of a replacement, and the wait if that is at least minWait. It returns
+// "" if r is nil or has no replacement.
+func summarizeRecovery(r *capacity.Recovery, minWait time.Duration) string {
 	if r == nil || r.Replacement == nil {
 		return ""
 	}
@@ -32,7 +34,10 @@ func summarizeRecovery(r *capacity.Recovery) string {
 	if !r.Replacement.SizeKnown {
 		text = "If the streams are large, " + uncapitalize(text)
 	}
-	return sentences(text + withPrefix(", and ", describeWait(*r.Replacement)))
+	if r.Replacement.Wait >= minWait.Seconds() {
+		text += withPrefix(", and ", describeWait(*r.Replacement))
+	}
+	return sentences(text)
 }
 
 // describeWait returns a clause on the acks during a replacement, or "" if it does not delay them.
@@ -64,7 +69,9 @@ func recoveryPart(r *capacity.Recovery, volume string) page.Part {
 	p.Lines.Add("Replacement", describeReplacement(*r.Replacement))
 	var remedy string
 	if r.ForQuickAcks > 0 {
-		remedy = fmt.Sprintf("With %s, they stay under %g s", formatValue(r.ForQuickAcks, units.BytesPerSecond), results.PassPromise.Ack.Seconds())
+		throughput := formatValue(r.ForQuickAcks, units.BytesPerSecond)
+		remedy = fmt.Sprintf("With %s, they stay under %g s", throughput, results.PassPromise.Ack.Seconds())
+		addMemory("the same with "+throughput, r.MemoryForQuickAcks)
 	}
 	p.Lines.Add("Clients", sentences(capitalize(describeWait(*r.Replacement)), remedy))
 	p.Footnote = "The network was not measured. One that is slower than the volume makes a replacement take longer, " +
@@ -79,7 +86,7 @@ func describeReplacement(r workload.Replacement) string {
 	case r.Never:
 		return "A new server never catches up, because the load leaves the volume no time for the copy."
 	case !r.SizeKnown && r.Bytes == 0:
-		return "The time and the startup probe depend on the size of the streams, which you can give with --stored."
+		return "The time depends on the size of the streams, so the startup probe below may be too short. Give the size with --stored."
 	}
 	text := fmt.Sprintf("A new server copies %s in %s", formatSpace(units.Size(r.Bytes)), units.FormatEstimate(r.Seconds))
 	if !r.SizeKnown {
@@ -113,5 +120,13 @@ func memoryFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding
 	}
 	memory := evaluate.MemoryFix(run, f, capacity.FixFor(run, forVolume...).Required.Throughput.Required)
 	volume, _ := usualFix(run, forVolume[0], problems)
-	return memory + ". Also " + volume
+	if memory == evaluate.FixOf(run, f) {
+		return memory + ". Also " + volume
+	}
+	return volume + ". That faster volume takes more memory, so " + memory
+}
+
+// ignoresSlowReplacement reports whether the model predicts slow acks during a replacement, which the run has no step for.
+func (r checkBuilder) ignoresSlowReplacement() bool {
+	return r.recovery != nil && r.recovery.ForQuickAcks > 0 && !testedReplacement(r.Run)
 }

@@ -85,8 +85,12 @@ func (r *Requirements) AssumeObservedLoad() {
 
 // modelNotes returns what the requirements leave out.
 func (r Requirements) modelNotes() (notes []string) {
-	if exceededThreshold(r.restartVolumes()[0].Restart, metrics.CrashRecovery) != nil {
+	restart := r.Recovery.Restart
+	switch {
+	case exceededThreshold(restart, metrics.CrashRecovery) != nil:
 		notes = append(notes, "check will warn of the slow start after a crash")
+	case exceededThreshold(restart, metrics.ReplacementTime) != nil:
+		notes = append(notes, "check will warn of the slow replacement")
 	}
 	if r.ForSyncWarning > 0 {
 		notes = append(notes, "check may warn that the periodic sync can block the busiest stream for seconds, which is rare; "+
@@ -319,7 +323,8 @@ func (r Requirements) addAnswer(p *page.Page) {
 // risks returns what a failure does to servers with the required volumes.
 func (r Requirements) risks() []string {
 	return unique([]string{
-		summarizeServerLoss(r.ServerLoss), summarizeRecovery(&r.Recovery), r.describeSlowRecovery(), r.describeSlowWarmup(),
+		summarizeServerLoss(r.ServerLoss), summarizeRecovery(&r.Recovery, results.PassPromise.Ack), r.describeSlowRecovery(),
+		r.describeSlowWarmup(),
 	})
 }
 

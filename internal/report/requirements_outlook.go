@@ -198,16 +198,23 @@ func (r Requirements) describeRemovedRedundancy() string {
 func (r Requirements) describeLowMemory() string {
 	server := r.Workload.Server
 	need := r.Recovery.Memory.Catchup
-	goMemLimit := units.Size(r.Recovery.Pod.GoMemLimit)
+	goMemLimit := units.Size(workload.GoMemLimitFor(float64(server.Memory)))
+	verb := "is"
 	switch server.MemoryRisk(r.Recovery.Memory) {
 	case workload.MemorySuffices:
 		return ""
 	case workload.MemoryNeedsGoMemLimit:
 		return fmt.Sprintf("A server needs %s of memory without a suitable GOMEMLIMIT, and has %s. Set GOMEMLIMIT=%v, and add --gomemlimit.",
 			formatBytes(int64(need.WithoutGoMemLimit)), server.Memory.Human(), goMemLimit)
+	case workload.GoMemLimitTooLow:
+		return fmt.Sprintf("A GOMEMLIMIT of %s may be too low for the workload. Set GOMEMLIMIT=%v.",
+			server.GoMemLimit.Human(), goMemLimit)
+	case workload.MemoryMayBeTooLow:
+		verb = "may be"
+	case workload.MemoryTooLow:
 	}
-	return fmt.Sprintf("A server's %s of memory is too little, which no volume makes up for. Give it %s and GOMEMLIMIT=%v.",
-		server.Memory.Human(), formatBytes(int64(need.WithGoMemLimit)), goMemLimit)
+	return fmt.Sprintf("A server's %s of memory %s too little, which no volume makes up for. Give it %s and GOMEMLIMIT=%v.",
+		server.Memory.Human(), verb, formatBytes(int64(r.Recovery.Pod.MemoryLimit)), units.Size(r.Recovery.Pod.GoMemLimit))
 }
 
 // describeElections returns how to do without the latency that elections need behind a small I/O semaphore, or "".

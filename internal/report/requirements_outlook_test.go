@@ -106,7 +106,7 @@ func TestStreamsOfUnknownSizeHaveNoReplacementTime(t *testing.T) {
 	if got := r.Recovery.Replacement; got.SizeKnown {
 		t.Errorf("a replacement is %+v, want one of unknown size", got)
 	}
-	checkContains(t, summarizeRecovery(&r.Recovery), "If the streams are large")
+	checkContains(t, summarizeRecovery(&r.Recovery, 0), "If the streams are large")
 }
 
 func TestRemovalIsNamedIfItTakesMore(t *testing.T) {

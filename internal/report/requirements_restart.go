@@ -64,7 +64,11 @@ func (r Requirements) restartPart() page.Part {
 			row = append(row, "unknown", "unknown")
 		}
 		if hasReplacement {
-			row = slices.Insert(row, 3, units.FormatEstimate(v.Restart.Replacement.Seconds))
+			replaced := units.FormatEstimate(v.Restart.Replacement.Seconds)
+			if v.Restart.Replacement.Never {
+				replaced = "never"
+			}
+			row = slices.Insert(row, 3, replaced)
 		}
 		if r.hasWarmup() {
 			row = append(row, units.FormatEstimate(v.Restart.Warmup.MaxWait))
@@ -85,6 +89,9 @@ func (r Requirements) describeSlowRecovery() string {
 		return ""
 	}
 	advice := "allow " + units.FormatEstimate(float64(periods*evaluate.ProbePeriodSeconds)) + " for a start"
+	if replacement := r.Recovery.Replacement; replacement != nil && replacement.Seconds > r.Recovery.AfterCrash {
+		advice += " or a replacement"
+	}
 	if r.Recovery.AfterCrash > maxProbedRecovery {
 		advice = "store less on each server"
 	}

@@ -244,11 +244,15 @@ func (r *Recording) Since(t time.Time) float64 { return t.Sub(r.Started).Seconds
 func (run *Run) Override(thresholds ...profiles.Threshold) error {
 	hasStep := func(m metrics.Metric) bool { return run.StepOf(m).Name != "" }
 	for _, t := range thresholds {
-		if hasStep(t.Metric) {
+		// The model of a replacement needs only the rates, so it also applies to a run without a catch-up.
+		modeled := hasStep(metrics.ReadThroughput) && run.Workload.Replicated()
+		hasWait := t.Metric == metrics.ReplacementWait && modeled
+		hasTime := t.Metric == metrics.ReplacementTime && modeled
+		if hasStep(t.Metric) || hasWait || hasTime && run.Workload.Catchup().SizeKnown {
 			continue
 		}
 		// The start-up step measures a crash recovery only if the size of the streams is known.
-		lacksStreamSize := t.Metric == metrics.CrashRecovery && hasStep(metrics.Startup)
+		lacksStreamSize := hasTime || t.Metric == metrics.CrashRecovery && hasStep(metrics.Startup)
 		if lacksStreamSize {
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		}

@@ -297,7 +297,9 @@ func (p Config) Footprint() Footprint {
 // loaded.
 func (p Config) Memory() int64 {
 	w := p.ScaledWorkload()
-	bytes := emulationMemory(w, p.horizon()) + p.catchupSpec().memory()
+	bytes := emulationMemory(w, p.horizon())
+	// About half of the streams' buffers are garbage, which Go collects if the catch-up needs the memory.
+	bytes = max(bytes, bytes/2+p.catchupSpec().memory())
 	for i, spec := range p.randomReadSpecs() {
 		cached := spec.blocks.cachedBlocks * spec.blocks.blockBytes
 		// Each stream loads one block at a time.

@@ -92,6 +92,11 @@ func (c Catchup) leastSeconds() float64 {
 	return rejoinSeconds + c.Bytes*catchupPerByte + c.Messages*catchupPerMessage
 }
 
+// LeastReplacementSeconds returns the time of a replacement on volumes of any throughput, whose fsyncs take some seconds.
+func (w Workload) LeastReplacementSeconds(fsync float64) float64 {
+	return w.Replacement(CatchupVolumes{Reads: math.Inf(1), Writes: math.Inf(1), Fsync: fsync}).Seconds
+}
+
 // ThroughputFor returns the bytes per second that the copy needs in order to end within some seconds. It is 0 if no
 // volume can be shown to achieve that.
 func (c Catchup) ThroughputFor(seconds float64) float64 {
@@ -107,7 +112,12 @@ type CatchupVolumes struct {
 	Reads, Writes, Utilization float64
 	// Shared reports that all of them together have only those rates. Utilization is then that of all servers.
 	Shared bool
+	// Fsync is the seconds of a median fsync, or 0 for TypicalFsyncSeconds.
+	Fsync float64
 }
+
+// minSpare is the part of a saturated volume that a catch-up still gets.
+const minSpare = 0.1
 
 // Replacement is what it takes to replace a server.
 type Replacement struct {
@@ -123,7 +133,6 @@ type Replacement struct {
 
 // Replacement returns the worst replacement of any real server of w.
 func (w Workload) Replacement(v CatchupVolumes) Replacement {
-	const minSpare = 0.1 // reads still get a part of a saturated volume
 	spare := 1 - v.Utilization
 	copied := min(v.Reads, v.Writes) // one server may lead all the streams
 	if v.Shared {
@@ -136,7 +145,7 @@ func (w Workload) Replacement(v CatchupVolumes) Replacement {
 		r.SizeKnown = r.SizeKnown && c.SizeKnown
 		r.Wait = max(r.Wait, c.WaitBytes()/(max(minSpare, spare)*v.Reads))
 		if server.Replicated() {
-			r.Seconds = max(r.Seconds, server.replacementSeconds(c, spare*copied))
+			r.Seconds = max(r.Seconds, server.replacementSeconds(c, spare*copied, cmp.Or(v.Fsync, TypicalFsyncSeconds)))
 		}
 	}
 	if math.IsInf(r.Seconds, 1) {
@@ -147,8 +156,8 @@ func (w Workload) Replacement(v CatchupVolumes) Replacement {
 }
 
 // replacementSeconds returns the time of the server's catch-up c, if the volumes have some bytes per second to spare
-// for it. It is infinite if the server never catches up.
-func (w Workload) replacementSeconds(c Catchup, spare float64) float64 {
+// for it, and an fsync takes some seconds. It is infinite if the server never catches up.
+func (w Workload) replacementSeconds(c Catchup, spare, fsync float64) float64 {
 	if spare <= 0 {
 		return math.Inf(1)
 	}
@@ -160,10 +169,8 @@ func (w Workload) replacementSeconds(c Catchup, spare float64) float64 {
 		// Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
 		size, _ := g.FullSize()
 		streams := float64(g.Count)
-		spareFsyncs := 1/TypicalFsyncSeconds - g.Rate/streams
-		if spareFsyncs <= 0 {
-			return math.Inf(1)
-		}
+		// A stream without any to spare also fails under its steady load.
+		spareFsyncs := max(minSpare/fsync, 1/fsync-g.Rate/streams)
 		messages := float64(size) / float64(g.RecordSize()) / streams
 		seconds = max(seconds, rejoinSeconds+messages/spareFsyncs)
 	}

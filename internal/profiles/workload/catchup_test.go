@@ -127,12 +127,28 @@ func TestMemoryRisk(t *testing.T) {
 		"too low for large streams":   {0, Server{Memory: gib, GoMemLimit: gib * 3 / 4}, MemoryMayBeTooLow},
 		"without GOMEMLIMIT":          {8e9, Server{Memory: 4 * gib}, MemoryNeedsGoMemLimit},
 		"GOMEMLIMIT at the limit":     {8e9, Server{Memory: 4 * gib, GoMemLimit: 4 * gib}, MemoryNeedsGoMemLimit},
-		"GOMEMLIMIT below live data":  {8e9, Server{Memory: 4 * gib, GoMemLimit: 100 << 20}, MemoryNeedsGoMemLimit},
+		"GOMEMLIMIT below live data":  {8e9, Server{Memory: 4 * gib, GoMemLimit: 100 << 20}, GoMemLimitTooLow},
+		"the same with ample memory":  {8e9, Server{Memory: 64 * gib, GoMemLimit: 100 << 20}, GoMemLimitTooLow},
 		"with GOMEMLIMIT":             {8e9, Server{Memory: 4 * gib, GoMemLimit: 3 * gib}, MemorySuffices},
 		"enough even for the garbage": {8e9, Server{Memory: 8 * gib}, MemorySuffices},
 	} {
 		if got := tt.server.MemoryRisk(lightStreams(32, tt.stored).MemoryNeed(125e6, 125e6)); got != tt.want {
 			t.Errorf("%s: risk %d, want %d", name, got, tt.want)
+		}
+	}
+}
+
+// Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
+func TestReplacementWaitsForTheFsyncsOfTheVolume(t *testing.T) {
+	w := Workload{
+		Server:  Server{SyncInterval: SyncAlways, FsyncPerMessage: true},
+		Streams: []StreamGroup{{Count: 1, Replicas: 3, Rate: 25, Size: 1 << 10, Stored: 100e6}},
+	}
+	messages := w.Catchup().Messages
+	for fsync, spareFsyncs := range map[float64]float64{0.001: 975, 0.008: 100} {
+		want := rejoinSeconds + messages/spareFsyncs
+		if got := w.LeastReplacementSeconds(fsync); math.Abs(got-want) > 1e-6*want {
+			t.Errorf("with fsyncs of %v s: %v s, want %v", fsync, got, want)
 		}
 	}
 }

@@ -42,9 +42,13 @@ type MemoryNeed struct {
 	Steady MemoryLimits `json:"steady"`
 	// Catchup is for the server that replaces another. It equals Steady if no stream is replicated.
 	Catchup MemoryLimits `json:"catchup"`
-	// Known is Catchup for the streams of known size alone. The others count as large in Steady and Catchup.
+	// Known is Catchup for the streams of known size alone. The others count as large in Steady and Catchup. It is zero if no
+	// stream is replicated, because only replacements have shown at which limit a server is killed.
 	Known MemoryLimits `json:"-"`
 }
+
+// LeastGoMemLimit returns the GOMEMLIMIT that holds the live heap of a server under its load.
+func (m MemoryNeed) LeastGoMemLimit() float64 { return GoMemLimitFor(m.Steady.WithGoMemLimit) }
 
 // inFlightSpeed is the bytes per second for whose blocks receivedMemory allows about as much as the messages in flight
 // take. Those are all that a server keeps if it ReusesWriteBuffers.
@@ -67,7 +71,9 @@ func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
 		}
 		need.Steady.raiseTo(steady)
 		need.Catchup.raiseTo(steady.plus(receivedMemory(copied, speed)))
-		need.Known.raiseTo(ofKnownSize.plus(receivedMemory(c.Bytes, speed)))
+		if server.Replicated() {
+			need.Known.raiseTo(ofKnownSize.plus(receivedMemory(c.Bytes, speed)))
+		}
 	}
 	return need
 }
@@ -138,7 +144,10 @@ const (
 	MemorySuffices MemoryRisk = iota // also if the user has given no limit
 	// MemoryNeedsGoMemLimit means that the limit suffices only with a GOMEMLIMIT that the user has not given.
 	MemoryNeedsGoMemLimit
-	// MemoryMayBeTooLow means that it is too low if the streams of unknown size are large.
+	// GoMemLimitTooLow means that the limit suffices, but that the user's GOMEMLIMIT may be below the live heap. A server then
+	// spends its CPUs on garbage collections, and loses its leaders.
+	GoMemLimitTooLow
+	// MemoryMayBeTooLow means that the limit is below the need, but not below the part of it that is known.
 	MemoryMayBeTooLow
 	MemoryTooLow
 )
@@ -151,9 +160,8 @@ func (s Server) MemoryRisk(need MemoryNeed) MemoryRisk {
 	// GOMEMLIMIT does not cover all of a process's memory, and Go may exceed it for a moment.
 	const maxGoFraction = 0.9
 	limit := float64(s.Memory)
-	// Below the live heap, a server spends its CPUs on garbage collections, and loses its leaders.
-	holdsLiveHeap := float64(s.GoMemLimit) >= GoMemLimitFor(need.Steady.WithGoMemLimit)
-	limitsGarbage := holdsLiveHeap && float64(s.GoMemLimit) <= math.Ceil(maxGoFraction*limit)
+	hasGoMemLimit := s.GoMemLimit > 0
+	limitsGarbage := hasGoMemLimit && float64(s.GoMemLimit) <= math.Ceil(maxGoFraction*limit)
 	switch {
 	case !s.HasMemoryLimit():
 		return MemorySuffices
@@ -161,6 +169,8 @@ func (s Server) MemoryRisk(need MemoryNeed) MemoryRisk {
 		return MemoryTooLow
 	case limit < need.Catchup.WithGoMemLimit:
 		return MemoryMayBeTooLow
+	case hasGoMemLimit && float64(s.GoMemLimit) < need.LeastGoMemLimit():
+		return GoMemLimitTooLow
 	case limit < need.Catchup.WithoutGoMemLimit && !limitsGarbage:
 		return MemoryNeedsGoMemLimit
 	}

@@ -248,3 +248,11 @@ func (s Server) BlockSize(g StreamGroup) int64 {
 	}
 	return upstream.LargeBlock
 }
+
+// SizeKnown reports whether the FullSize of every stream group is known.
+func (w Workload) SizeKnown() bool {
+	return !slices.ContainsFunc(w.Streams, func(g StreamGroup) bool {
+		_, known := g.FullSize()
+		return !known
+	})
+}

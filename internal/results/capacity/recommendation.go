@@ -159,6 +159,23 @@ func (s sizing) checkStartupGoals() error {
 			"and two CPUs alone need about %s to process that. Allow well over that, or %s",
 			t, units.Size(goal.job.Bytes).Human(), roundUpDuration(s.cpuSeconds(t.Metric)), remedy)
 	}
+	return s.checkReplacementGoals()
+}
+
+// checkReplacementGoals is checkStartupGoals for the time of a replacement.
+func (s sizing) checkReplacementGoals() error {
+	for _, t := range s.thresholds {
+		if t.Metric != metrics.ReplacementTime || !ForReplacementTime.mustMeet(t) {
+			continue
+		}
+		if !s.workload.Catchup().SizeKnown {
+			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
+		}
+		if least := s.workload.LeastReplacementSeconds(s.fsyncSeconds()); !t.Passes(least) {
+			return fmt.Errorf("no volume can meet %q: with two CPUs, the copy takes about %s at any throughput. "+
+				"Allow well over that, or store less on each server", t, roundUpDuration(least))
+		}
+	}
 	return nil
 }
 

@@ -22,7 +22,12 @@ type Recovery struct {
 	// replacement. It is 0 if they do on this volume.
 	ForQuickAcks float64             `json:"throughput_for_quick_acks,omitempty"`
 	Memory       workload.MemoryNeed `json:"memory"`
-	Pod          PodSettings         `json:"pod"`
+	// MemoryForQuickAcks is Memory.Catchup on a volume with that throughput, which takes more.
+	MemoryForQuickAcks workload.MemoryLimits `json:"memory_for_quick_acks,omitzero"`
+	// Pod also holds on that volume.
+	Pod PodSettings `json:"pod"`
+	// Restart is set only for a volume that was not measured.
+	Restart Restart `json:"-"`
 }
 
 // PodSettings are the settings with which Kubernetes lets a server stop, start and catch up.
@@ -40,7 +45,7 @@ type PodSettings struct {
 // several volumes, the slowest decides.
 func RecoveryOf(check *results.Check) *Recovery {
 	iops, throughput := math.Inf(1), math.Inf(1)
-	var longestStart float64
+	var longestStart, sharedLoad float64
 	var r Recovery
 	for _, run := range check.Volumes {
 		volume, ok := measuredVolumeOf(run)
@@ -50,6 +55,7 @@ func RecoveryOf(check *results.Check) *Recovery {
 		iops = min(iops, volume.iops.Value)
 		throughput = min(throughput, volume.throughput.Value)
 		longestStart = max(longestStart, evaluate.LongestStart(run))
+		sharedLoad = max(sharedLoad, evaluate.LoadOfSharedBackend(run))
 		r.AfterCrash = max(r.AfterCrash, evaluate.StartupOf(run, metrics.CrashRecovery).Seconds)
 		r.Replacement = worseReplacement(r.Replacement, evaluate.ReplacementOf(run))
 		if need := evaluate.MemoryNeedOf(run, 0); need.Catchup.WithoutGoMemLimit >= r.Memory.Catchup.WithoutGoMemLimit {
@@ -63,7 +69,8 @@ func RecoveryOf(check *results.Check) *Recovery {
 		r.AfterCrash = modeled.CrashRecovery
 		longestStart = max(longestStart, modeled.Startup, modeled.CrashRecovery)
 	}
-	s.addAdvice(&r, longestStart, iops, throughput)
+	s.addQuickAcks(&r, sharedLoad)
+	r.Pod = s.podSettings(r, longestStart, iops, throughput)
 	return &r
 }
 
@@ -86,11 +93,12 @@ func worseReplacement(a, b *workload.Replacement) *workload.Replacement {
 func (s sizing) recoveryOn(limits volumetype.Limits) Recovery {
 	throughput := limits.Throughput
 	restart := s.restartOn(limits.Reads.Sustained, throughput.Sustained)
-	r := Recovery{AfterCrash: restart.CrashRecovery, Memory: memoryOn(s.workload, limits)}
+	r := Recovery{AfterCrash: restart.CrashRecovery, Memory: memoryOn(s.workload, limits), Restart: restart}
 	if s.workload.Replicated() {
 		r.Replacement = &restart.Replacement
 	}
-	s.addAdvice(&r, restart.longestStart(), limits.Writes.Sustained, throughput.Sustained)
+	s.addQuickAcks(&r, 0)
+	r.Pod = s.podSettings(r, restart.longestStart(), limits.Writes.Sustained, throughput.Sustained)
 	return r
 }
 
@@ -100,21 +108,29 @@ func memoryOn(w workload.Workload, limits volumetype.Limits) workload.MemoryNeed
 	return w.MemoryNeed(fastest, fastest)
 }
 
-// addAdvice sets ForQuickAcks and Pod, for a volume with some IOPS and bytes per second.
-func (s sizing) addAdvice(r *Recovery, longestStart, iops, throughput float64) {
+// addQuickAcks sets ForQuickAcks and its memory. sharedLoad is the bytes per second of all servers if they share a backend, and
+// otherwise 0.
+func (s sizing) addQuickAcks(r *Recovery, sharedLoad float64) {
 	promised := results.PassPromise.Ack.Seconds()
-	if r.Replacement != nil && r.Replacement.Wait >= promised {
-		r.ForQuickAcks = withMargin(s.most(func(server serverSizing) float64 {
-			return rateToFinish(server.demand.Throughput(), server.workload.Catchup().WaitBytes())(promised)
-		}))
+	if r.Replacement == nil || r.Replacement.Wait < promised {
+		return
 	}
-	memory := r.Memory.Catchup.WithGoMemLimit
+	r.ForQuickAcks = withMargin(s.most(func(server serverSizing) float64 {
+		return rateToFinish(max(sharedLoad, server.demand.Throughput()), server.workload.Catchup().WaitBytes())(promised)
+	}))
+	r.MemoryForQuickAcks = s.workload.MemoryNeed(r.ForQuickAcks, r.ForQuickAcks).Catchup
+}
+
+// podSettings returns the settings for a recovery on a volume with some IOPS and bytes per second.
+func (s sizing) podSettings(r Recovery, longestStart, iops, throughput float64) PodSettings {
+	const leastMemory = 1 << 30 // the model leaves out the clients' connections and their buffers
+	memory := max(r.Memory.Catchup.WithGoMemLimit, r.MemoryForQuickAcks.WithGoMemLimit)
 	if server := s.workload.Server; server.HasMemoryLimit() {
 		memory = max(memory, float64(server.Memory))
 	} else {
-		memory = max(memory, s.workload.RequiredMemory())
+		memory = max(memory, s.workload.RequiredMemory(), leastMemory)
 	}
-	r.Pod = PodSettings{
+	return PodSettings{
 		FailureThreshold: evaluate.FailureThreshold(longestStart),
 		GracePeriod:      gracePeriod(s.most(func(server serverSizing) float64 { return server.stopSeconds(iops, throughput) })),
 		MemoryLimit:      memory,

@@ -115,7 +115,21 @@ func (r Restart) longestStart() float64 {
 func (s sizing) catchupVolumes(throughput float64) workload.CatchupVolumes {
 	load := s.most(func(server serverSizing) float64 { return server.demand.Throughput() })
 	throughput = max(1, throughput) // idle streams may require none
-	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput}
+	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Fsync: s.fsyncSeconds()}
+}
+
+// fsyncSeconds returns the latency of a typical fsync, or a lower one if the requirements ask for that.
+func (s sizing) fsyncSeconds() float64 {
+	if !s.workload.WaitsForFsync() {
+		return workload.TypicalFsyncSeconds
+	}
+	rate := s.most(func(server serverSizing) (most float64) {
+		for _, need := range server.fsyncRateNeeds() {
+			most = max(most, need.Required)
+		}
+		return most
+	})
+	return min(workload.TypicalFsyncSeconds, 1/rate)
 }
 
 // startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.

@@ -341,9 +341,10 @@ func (f Finding) sortingStatus() results.Status {
 
 // The ranks order findings of the same status by how much they explain, the most important first.
 const (
-	rankDurability = iota
-	rankRunRule    // a hang, for example, explains every slow operation
-	rankShortage   // a shortage of capacity explains a backlog and high latencies
+	rankDurability  = iota
+	rankRunRule     // a hang, for example, explains every slow operation
+	rankShortage    // a shortage of capacity explains a backlog and high latencies
+	rankReplacement // a volume that is short under the steady load is also short during a replacement
 	rankOther
 	rankRestart    // what hurts running clients matters more
 	rankRegression // it only compares with other runs
@@ -363,6 +364,8 @@ func (f Finding) rank() int {
 		return rankRunRule
 	case f.AboutColdStart(), f.Check().Kind == Recovery:
 		return rankRestart
+	case f.Metric() == metrics.ReplacementWait:
+		return rankReplacement
 	case f.AboutCapacity() && f.Check().Kind != Queue && f.exceedsThreshold():
 		return rankShortage
 	}

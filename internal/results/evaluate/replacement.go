@@ -26,10 +26,15 @@ func catchupVolumesOf(run *results.Run) (_ workload.CatchupVolumes, ok bool) {
 		return workload.CatchupVolumes{}, false
 	}
 	readFactor, writeFactor := wholeBackendFactor(run, reads), wholeBackendFactor(run, writes)
+	var fsync float64
+	if fsyncs := run.Rounds.Readings(metrics.Fsync).Merged(); fsyncs.Count() > 0 {
+		fsync = fsyncs.Quantile(0.5)
+	}
 	return workload.CatchupVolumes{
 		Reads: reads.Value * readFactor, Writes: writes.Value * writeFactor,
 		Utilization: demand.WriteThroughput/writes.Value + demand.ReadThroughput/reads.Value,
 		Shared:      min(readFactor, writeFactor) > 1,
+		Fsync:       fsync,
 	}, true
 }
 
@@ -73,6 +78,16 @@ func WaitWithoutLoad(run *results.Run) float64 {
 	return run.Workload.Replacement(volumes).Wait
 }
 
+// LoadOfSharedBackend returns the bytes per second that the steady load of all servers takes from the reads of a backend that
+// they share. It is 0 if the volume of the run has its own limits.
+func LoadOfSharedBackend(run *results.Run) float64 {
+	volumes, ok := catchupVolumesOf(run)
+	if !ok || !volumes.Shared {
+		return 0
+	}
+	return volumes.Utilization * volumes.Reads
+}
+
 // catchupReadings returns the waits that a run has measured during its catch-up.
 func catchupReadings(run *results.Run) measure.Readings {
 	return slices.Concat(run.Rounds.Readings(metrics.CatchupBlockLoad), run.Rounds.Readings(metrics.CatchupBlockWrite))
@@ -98,6 +113,10 @@ func replacementTime(run *results.Run) (derivation, bool) {
 	r := ReplacementOf(run)
 	if r == nil || !r.SizeKnown {
 		return derivation{}, false
+	}
+	volumes, _ := catchupVolumesOf(run)                                   // r is not nil
+	if r.Seconds == run.Workload.LeastReplacementSeconds(volumes.Fsync) { // no throughput would shorten it
+		return derivation{value: r.Seconds}, true
 	}
 	d := derivation{value: r.Seconds, capacity: SustainedCapacityOf(run, metrics.ReadThroughput)}
 	if writes := SustainedCapacityOf(run, metrics.WriteThroughput); writes.Value < d.capacity.Value {
@@ -128,7 +147,9 @@ func replacementWaitImpact(_ *results.Run, f Finding) string {
 }
 
 func sendFewerStreams(run *results.Run, f Finding) string {
-	fix := fmt.Sprintf("accept that wait with `--threshold '%s<%.0fs'`", f.Metric(), math.Ceil(workload.Margin**f.Value))
+	// The threshold must also hold at the low end of the volume's rates, and a lower one would leave the warning in place.
+	accepted := 2 * max(math.Ceil(*f.Value), results.WarnPromise.Ack.Seconds())
+	fix := fmt.Sprintf("accept that wait with `--threshold '%s<%.0fs'`", f.Metric(), accepted)
 	if !run.Workload.Catchup().SizeKnown {
 		return "give the size of the streams with --stored if they are small, or " + fix
 	}
@@ -155,7 +176,8 @@ func MemoryNeedOf(run *results.Run, throughput float64) workload.MemoryNeed {
 // The reasons of RuleMemory, if the limit is not certainly too low.
 const (
 	LacksGoMemLimit Reason = "lacks-gomemlimit"
-	UnknownSize     Reason = "unknown-size"
+	LowGoMemLimit   Reason = "low-gomemlimit"
+	MayLackMemory   Reason = "may-lack-memory"
 )
 
 // enoughMemory compares the memory limit that the user has given with the need of a server. The Value of the finding is
@@ -173,42 +195,48 @@ func enoughMemory(run *results.Run) []Finding {
 	case workload.MemoryNeedsGoMemLimit:
 		f.Reason = LacksGoMemLimit
 		f.Bound = need.Catchup.WithoutGoMemLimit
+	case workload.GoMemLimitTooLow:
+		f.Reason = LowGoMemLimit
+		f.Bound = need.LeastGoMemLimit()
 	case workload.MemoryMayBeTooLow:
-		f.Reason = UnknownSize
+		f.Reason = MayLackMemory
 	case workload.MemoryTooLow:
 		f.Outcome = Failed
 	}
 	return []Finding{f}
 }
 
-// memoryPurpose returns what takes the most memory, as the end of a sentence.
-func memoryPurpose(w workload.Workload) string {
-	if w.Replicated() {
-		return "to replace one"
-	}
-	return "for the workload"
-}
-
 func memoryProblem(run *results.Run, f Finding) string {
-	if f.Outcome == Failed {
-		return "The servers have too little memory " + memoryPurpose(run.Workload)
+	switch {
+	case f.Outcome == Failed:
+		return "A new server would have too little memory to catch up"
+	case f.Reason == LowGoMemLimit:
+		return "The servers' GOMEMLIMIT may be too low for the workload"
+	case run.Workload.Replicated():
+		return "A new server may have too little memory to catch up"
 	}
-	return "The servers may have too little memory " + memoryPurpose(run.Workload)
+	return "The server may have too little memory for the workload"
 }
 
 func memoryEvidence(run *results.Run, f Finding) string {
+	w := run.Workload
 	condition := "even with GOMEMLIMIT"
-	switch f.Reason {
-	case LacksGoMemLimit:
+	switch {
+	case f.Reason == LowGoMemLimit:
+		return fmt.Sprintf("Under its load, a server needs a GOMEMLIMIT of up to %s, and has %s", formatBytes(f.Bound), w.Server.GoMemLimit.Human())
+	case f.Reason == LacksGoMemLimit:
 		condition = "without a suitable GOMEMLIMIT"
-	case UnknownSize:
+	case f.Reason == MayLackMemory && !w.SizeKnown():
 		condition = "if the streams of unknown size are large"
 	}
-	subject := "A server"
-	if run.Workload.Replicated() {
-		subject = "A server that catches up"
+	return fmt.Sprintf("A server needs up to %s %s, and its limit is %s", formatBytes(f.Bound), condition, formatBytes(*f.Value))
+}
+
+func memoryImpact(_ *results.Run, f Finding) string {
+	if f.Reason == LowGoMemLimit {
+		return "A server may spend its CPUs on garbage collections, and lose its leaders"
 	}
-	return fmt.Sprintf("%s needs %s %s, and its limit is %s", subject, formatBytes(f.Bound), condition, formatBytes(*f.Value))
+	return "The kernel may kill the server for its memory, and do so again after each restart"
 }
 
 // MemoryFix returns the fix for a finding of RuleMemory. It also holds on a faster volume with a throughput in bytes per
@@ -220,7 +248,7 @@ func MemoryFix(run *results.Run, f Finding, throughput float64) string {
 		return fmt.Sprintf("set GOMEMLIMIT=%v on the servers, and add `--gomemlimit %[1]v` to the check", goMemLimit)
 	}
 	fix := fmt.Sprintf("give each server %s of memory and GOMEMLIMIT=%v", formatBytes(limit), goMemLimit)
-	if f.Reason == UnknownSize {
+	if f.Reason == MayLackMemory && !run.Workload.SizeKnown() {
 		return "give the size of the streams with --stored, or " + fix
 	}
 	return fix

@@ -278,7 +278,7 @@ func ruleChecks() []Check {
 			Name: string(RuleMemory), Title: "server memory", Kind: Fit, rule: ofRun(enoughMemory), regardlessOfVolume: true,
 			Problem:  memoryProblem,
 			Evidence: memoryEvidence,
-			Impact:   say("The kernel kills the server for its memory, and does so again after each restart"),
+			Impact:   memoryImpact,
 			Fix:      func(run *results.Run, f Finding) string { return MemoryFix(run, f, 0) },
 		},
 		{
