@@ -147,3 +147,15 @@ func TestStreamsWithOneReplicaDoNotFailForMemory(t *testing.T) {
 		t.Errorf("%v for %+v, want a warning", v.Status, v.Problems())
 	}
 }
+
+// The memory that a server needs depends on the throughput, so a run must not end before it has measured that.
+func TestTooLittleMemoryWaitsForTheThroughput(t *testing.T) {
+	run := gp3Volume().check(t, newRequest(t, profiles.Default, manyStreams("memory_limit: 64MiB", "stored: 8GB")))
+	if certain, _ := evaluate.CertainFailure(run.Whole()); !certain {
+		t.Error("the failure of the whole run is not certain")
+	}
+	run.Rounds = run.Rounds.OfStep("fsync")
+	if certain, _ := evaluate.CertainFailure(run.Whole()); certain {
+		t.Error("the run would end after its first step")
+	}
+}

@@ -207,7 +207,7 @@ func workloadRuns(t *testing.T) []flagRun {
 	_, monitor := startJetStream(t, "A", "B")
 
 	return []flagRun{{name: "streams", flags: []flagCase{
-		{emulated, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 3 }},
+		{emulated, write, func(r checkResult) bool { return r.Profile.Name == "lenient" && len(r.Steps) == 2 }},
 		{"--duration=12s", write, func(r checkResult) bool {
 			return r.Profile.Duration == units.Duration(12*time.Second) && r.StepOf(write).Seconds < 12
 		}},

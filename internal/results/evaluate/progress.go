@@ -5,6 +5,7 @@ package evaluate
 import (
 	"slices"
 
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 )
@@ -31,6 +32,8 @@ func irreversible(run *results.Run, f Finding) bool {
 	switch {
 	case f.Rule == RuleSlowdown: // the volume may recover
 		return false
+	case f.Rule == RuleMemory: // the failure would stand, but its fix depends on the throughput
+		return roundsMeasured(run, run.StepOf(metrics.ReadThroughput)) > 0
 	case !f.IsThreshold(), worstRoundDecides(f.Threshold):
 		return true
 	}
