@@ -23,7 +23,14 @@ func newRecheckCmd(r *runner) *cobra.Command {
 				if err != nil {
 					return observation{}, err
 				}
-				return observation{describeCheck(verdict), gradePromise(verdict.Status, recorded.real)}, nil
+				observed := describeCheck(verdict)
+				if recorded.real > keptWarn || !failsOnlyForReplacement(verdict) {
+					return observation{observed, gradePromise(verdict.Status, recorded.real)}, nil
+				}
+				// The recorded runs replaced no server.
+				replaced, err := worstReplacementOf(c).replace(ctx, r, t, saveDir)
+				observed += fmt.Sprintf(". Real replacement: %s", replaced)
+				return observation{observed, gradePromise(verdict.Status, max(recorded.real, replaced.outcome()))}, err
 			}
 			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "real servers " + recorded.real.String(), run})
 		}

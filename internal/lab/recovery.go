@@ -21,18 +21,23 @@ import (
 
 // recoverySetup is a workload with streams of a known size, on three disks or on one pool.
 type recoverySetup struct {
-	shape      shape
-	pooled     bool
-	shortQueue bool
+	shape  shape
+	volume volumeSpec // only its file system and its queue apply
+	pooled bool
+	// onRealDisk is for a store that does not fit in memory. The servers' settings limit the throughput of that disk.
+	onRealDisk bool
 }
 
 func (s recoverySetup) String() string {
 	text := s.shape.String()
-	if s.shortQueue {
+	if s.volume.shortQueue {
 		text += ", short queue"
 	}
 	if s.pooled {
 		text += ", one pool"
+	}
+	if s.onRealDisk {
+		text += ", real disk"
 	}
 	return text
 }
@@ -43,7 +48,7 @@ func (s recoverySetup) disk() volumeSpec {
 	if s.pooled {
 		size *= testcluster.Size
 	}
-	return volumeSpec{fs: "ext4", size: size, shortQueue: s.shortQueue}
+	return volumeSpec{fs: cmp.Or(s.volume.fs, "ext4"), size: size, shortQueue: s.volume.shortQueue, noWBT: s.volume.noWBT}
 }
 
 // prediction is what the model says of a replacement.
@@ -111,7 +116,7 @@ func (s recoveryStep) String() string {
 
 // run performs the step on a cluster.
 func (s recoveryStep) run(ctx context.Context, c *maintainedCluster) (catchupResult, error) {
-	if s.megabytes > 0 {
+	if s.megabytes > 0 && s.faults == nil {
 		s.faults = gp3With(s.megabytes)
 	}
 	return c.maintain(ctx, s.maintenance)
@@ -164,7 +169,13 @@ var recoveryCases = []struct {
 	{recoverySetup{shape: lightStreams(16, 800).changed(func(s *shape) { s.rate = 128 })}, []recoveryStep{
 		restarted(maintainedServer, 45*time.Second), restarted(1, time.Second), restarted(0, time.Second),
 	}},
+	{recoverySetup{shape: lightStreams(32, 8000).changed(func(s *shape) { s.settings = fixOfGP3 }), onRealDisk: true}, []recoveryStep{
+		{301, maintenance{server: maintainedServer, oneLeader: true, settings: fixOfGP3}},
+	}},
 }
+
+// fixOfGP3 is what check recommends if 32 streams with 8 GB have volumes like gp3, and 1 GiB of memory.
+var fixOfGP3 = serverSettings{memory: 4916 << 20, goMemLimit: 3686 << 20, diskLimit: 301e6}
 
 func newRecoveryCmd(r *runner) *cobra.Command {
 	const short = "Replace and restart real servers under load, and compare that with the model (root; 2 to 4 min per case)"

@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -65,7 +67,7 @@ func generateReplacement(random *rand.Rand, aim replacementAim) replacementCase 
 		s := shape{streams: streams, consumers: streams, size: size, encrypted: random.IntN(4) == 0}
 		s.rate = max(1, int(between(1e6, 4e6)/float64(size)))
 		s.stored = units.Size(max(between(600, 1400), 30*float64(streams))) * 1e6
-		setup := recoverySetup{shape: s, pooled: aim.pooled, shortQueue: random.IntN(3) == 0}
+		setup := recoverySetup{shape: s, pooled: aim.pooled, volume: volumeSpec{shortQueue: random.IntN(3) == 0}}
 		megabytes := int(between(slowest, fastest))
 		predicted := setup.predict(megabytes)
 		const maxSeconds = 45 // keeps the test short
@@ -106,14 +108,7 @@ func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDi
 	if err != nil {
 		return observation{}, err
 	}
-	real, err := reuse(saveDir, t.name+"-real", func() (_ catchupResult, err error) {
-		cluster, err := r.startMaintainedCluster(ctx, t, c.recoverySetup)
-		if err != nil {
-			return catchupResult{}, err
-		}
-		defer closeInto(&err, cluster)
-		return c.step.run(ctx, cluster)
-	})
+	real, err := c.replace(ctx, r, t, saveDir)
 	if err != nil {
 		return observation{}, err
 	}
@@ -142,4 +137,30 @@ func (c replacementCase) check(ctx context.Context, r *runner, t trial) (results
 		return results.File{}, err
 	}
 	return results.File{Check: run.Whole()}, nil
+}
+
+// replace replaces a real server, unless saveDir has the result.
+func (c replacementCase) replace(ctx context.Context, r *runner, t trial, saveDir string) (catchupResult, error) {
+	return reuse(saveDir, t.name+"-real", func() (_ catchupResult, err error) {
+		cluster, err := r.startMaintainedCluster(ctx, t, c.recoverySetup)
+		if err != nil {
+			return catchupResult{}, err
+		}
+		defer closeInto(&err, cluster)
+		return c.step.run(ctx, cluster)
+	})
+}
+
+// failsOnlyForReplacement reports whether a verdict would exit 0 without its threshold on the wait during a replacement.
+func failsOnlyForReplacement(v evaluate.Verdict) bool {
+	failed := v.With(evaluate.Failed)
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(f evaluate.Finding) bool { return f.Metric() != metrics.ReplacementWait })
+}
+
+// worstReplacementOf returns the replacement that shows whether a FAIL of a setup with streams of unknown size is right.
+func worstReplacementOf(s setup) replacementCase {
+	const leastBytes, bytesPerStream = 600e6, 30e6 // several blocks
+	s.shape.stored = units.Size(max(leastBytes, bytesPerStream*s.shape.streams))
+	worst := maintenance{server: maintainedServer, oneLeader: true, faults: s.volume.faults}
+	return replacementCase{recoverySetup{shape: s.shape, volume: s.volume}, recoveryStep{maintenance: worst}}
 }

@@ -30,7 +30,7 @@ const (
 	// maintainedServer is the server that is replaced. Clients use the other two.
 	maintainedServer = 2
 	// maxCatchupTime is how long a server gets to catch up.
-	maxCatchupTime = 100 * time.Second
+	maxCatchupTime = 3 * time.Minute
 )
 
 // maintenance is one absence of a server.
@@ -100,7 +100,7 @@ type maintainedCluster struct {
 func (r *runner) startMaintainedCluster(ctx context.Context, t trial, setup recoverySetup) (*maintainedCluster, error) {
 	spec := clusterSpec{
 		workload: clusterLoad{Workload: setup.shape.workload(), steady: true, wholeStreams: true},
-		disk:     setup.disk(), pooled: setup.pooled,
+		disk:     setup.disk(), pooled: setup.pooled, onRealDisk: setup.onRealDisk,
 		settings: []serverSettings{}, // they apply after the prefill
 	}
 	c, err := r.startCluster(ctx, t, spec)
