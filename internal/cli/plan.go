@@ -25,7 +25,7 @@ type planFlags struct {
 func newPlan() *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
-		Use:   "plan [DIR]",
+		Use:   "plan [DIR | RUN]",
 		Short: "Report the capacity of a volume, or what a workload requires",
 		Long: `Write a capacity report for the volume of DIR: the recommended load, what limits
 it, and which volume to buy for a higher load.
@@ -39,6 +39,10 @@ DIR is a writable directory on a Linux volume without live JetStream data. With
 The workload flags describe what you plan to run; the default is 1,000 msg/s of
 1 KiB, 4 streams (R3) and 43 consumers. A run takes about three minutes, and at
 most 22 on a slow volume.
+
+RUN is the result file of a check. plan then measures nothing, and says whether
+those volumes could take another load. The workload and server flags change the
+load of that run. The answer comes from a model.
 
 With --requirements and no DIR, print the IOPS, throughput and space that each
 server needs, and a recommended volume from each cloud vendor. These figures
@@ -61,6 +65,9 @@ Guide: docs/capacity-planning.md`,
 
   # The same for your workload
   storebench plan /mnt/new --rate 5k --size 2KiB --streams 20 --consumers 100 --stored 200GiB -o capacity.html
+
+  # Whether the volumes of a saved check could take three times its load
+  storebench plan run.json.zst --rate 3k
 
   # The volume that a workload needs
   storebench plan --requirements --rate 5k --consumers 2000 --fanout 3 --stored 200GiB
@@ -95,6 +102,9 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 	growth, err := f.growth(cmd)
 	if err != nil {
 		return err
+	}
+	if len(args) > 0 && isResultName(args[0]) {
+		return f.answerWhatIf(cmd, args[0], growth)
 	}
 	if f.requirements {
 		return f.printRequirements(cmd, args, growth)

@@ -33,6 +33,9 @@ var (
 	recommendedGauge = gauge("recommended_messages_per_second", "Highest load that passed.")
 	limitGauge       = gauge("limit_messages_per_second", "Highest load that passed or warned.")
 
+	requiredIOPSGauge       = gauge("required_iops", "IOPS that a server needs for another load, by the model.")
+	requiredThroughputGauge = gauge("required_bytes_per_second", "Throughput that a server needs for another load, by the model.")
+
 	baselineGauge  = gauge("baseline_ratio", "Value of a metric divided by its baseline.")
 	regressedGauge = gauge("regressed", "1 if a metric has a confirmed regression from its baseline, and otherwise 0.")
 

@@ -142,24 +142,9 @@ func (r Requirements) summary() Requirements {
 // explain returns a sentence on why each amount is required. Throughput is first, because the IOPS may follow from it.
 func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string) {
 	add := func(name string, quantity volumetype.Quantity, required capacity.Requirement) {
-		i := slices.IndexFunc(required.Needs, func(n capacity.Need) bool { return n.Required == required.Required })
-		if i < 0 { // nothing is required
-			return
+		if required.Required > 0 {
+			reasons = append(reasons, explainRequirement(name, quantity, required, r.Workload, thresholds))
 		}
-		need := capacity.DecidingNeed{
-			Need: required.Needs[i], Quantity: quantity, FormatAmount: quantityUnits[quantity].amount,
-		}
-		need.Workload = r.serverWith(need.Need)
-		for _, t := range thresholds {
-			if t.String() == need.Threshold {
-				need.From = t
-			}
-		}
-		reason := need.Reason()
-		if need.From.Custom {
-			reason += " (your threshold " + need.Threshold + ")"
-		}
-		reasons = append(reasons, name+withPrefix(" of ", need.Server)+": "+reason+".")
 	}
 	add("Throughput", volumetype.Throughput, r.Throughput)
 	add("IOPS", volumetype.IOPS, r.IOPS)
@@ -170,14 +155,28 @@ func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string
 	return reasons
 }
 
-// serverWith returns the workload of the server that has a need.
-func (r Requirements) serverWith(need capacity.Need) workload.Workload {
-	for _, server := range r.Workload.EachServer() {
+// explainRequirement returns the reason for a required amount of w, after the name of its quantity.
+func explainRequirement(
+	name string, quantity volumetype.Quantity, required capacity.Requirement, w workload.Workload, thresholds []profiles.Threshold,
+) string {
+	i := slices.IndexFunc(required.Needs, func(n capacity.Need) bool { return n.Required == required.Required })
+	need := capacity.DecidingNeed{Need: required.Needs[i], Quantity: quantity, Workload: w, FormatAmount: quantityUnits[quantity].amount}
+	for _, server := range w.EachServer() {
 		if server.Member == need.Server {
-			return server
+			need.Workload = server
+			break
 		}
 	}
-	return r.Workload
+	for _, t := range thresholds {
+		if t.String() == need.Threshold {
+			need.From = t
+		}
+	}
+	reason := need.Reason()
+	if need.From.Custom {
+		reason += " (your threshold " + need.Threshold + ")"
+	}
+	return name + withPrefix(" of ", need.Server) + ": " + reason + "."
 }
 
 // quantityUnit is the one unit in which the requirements show a quantity.

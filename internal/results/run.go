@@ -263,6 +263,12 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 	return nil
 }
 
+// ThresholdsFor returns the thresholds of another load w, with the user's thresholds of the run that apply to it.
+func (run *Run) ThresholdsFor(w workload.Workload, builtIn []profiles.Threshold) []profiles.Threshold {
+	kept := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool { return !t.Custom || !t.When.Holds(w) })
+	return profiles.Override(builtIn, w.Rate(), kept...)
+}
+
 // LabelPairs returns labels as name=value, sorted by name.
 func LabelPairs(labels map[string]string) (pairs []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {

@@ -52,14 +52,21 @@ func Assess(load workload.Workload, thresholds []profiles.Threshold, volume Supp
 	return sizingOn(volume, load, thresholds).assess(volume)
 }
 
-// sizingOn returns the sizing for the queue of writeback that a volume has.
+// sizingOn returns the sizing for the queue of writeback that a volume has, and for the demand that was measured on it.
 func sizingOn(volume Supply, load workload.Workload, thresholds []profiles.Threshold) sizing {
 	s := newSizing(load, thresholds)
+	s.sharedBy = volume.sharedBy
 	if volume.longQueue {
 		for i, server := range s.servers {
 			age := volume.writebackAge
 			s.servers[i].burst = max(server.workload.LongQueueBurst(age), server.quieter.LongQueueBurst(age))
 		}
+	}
+	if volume.tested != nil {
+		for i := range s.servers {
+			volume.tested.raise(&s.servers[i].demand)
+		}
+		s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
 	}
 	return s
 }
@@ -105,7 +112,7 @@ func (a *Assessment) compareSpeed(s sizing, volume Supply) {
 	if volume.Limits == nil {
 		return
 	}
-	if short := volume.Limits.Shortfall(s.requiredIO(a.Required)); short != nil {
+	for _, short := range volume.Limits.Shortfalls(s.requiredIO(a.Required)) {
 		resource := Throughput
 		if short.Quantity == volumetype.IOPS {
 			resource = IOPS

@@ -197,27 +197,8 @@ func RequireFor(run *results.Run) Requirements {
 func sizingOfRun(run *results.Run, thresholds []profiles.Threshold) (sizing, Supply) {
 	measured, _ := measuredVolumeOf(run) // a rate that was not measured is 0, and so too low
 	volume := measured.supplyFor(run)
-	s := sizingOn(volume, run.Workload, thresholds)
-	demand := evaluate.DemandOf(run)
-	if demand == nil {
-		return s, volume
-	}
-	raised := func(own, modeled, measured float64) float64 {
-		if modeled == 0 {
-			return max(own, measured)
-		}
-		return max(own, own/modeled*measured)
-	}
-	modeled := newServerSizing(run.Workload).demand
-	for i := range s.servers {
-		own := &s.servers[i].demand
-		own.WriteIOPS = raised(own.WriteIOPS, modeled.WriteIOPS, demand.WriteIOPS)
-		own.ReadIOPS = raised(own.ReadIOPS, modeled.ReadIOPS, demand.ReadIOPS)
-		own.WriteThroughput = raised(own.WriteThroughput, modeled.WriteThroughput, demand.WriteThroughput)
-		own.ReadThroughput = raised(own.ReadThroughput, modeled.ReadThroughput, demand.ReadThroughput)
-	}
-	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
-	return s, volume
+	volume.tested = testedLoadOf(run)
+	return sizingOn(volume, run.Workload, thresholds), volume
 }
 
 // MemoryReliedOn returns the bytes of memory that a server needs for the verdict of a run to hold. It returns 0 if the

@@ -53,6 +53,14 @@ func (f *Forecast) Status() results.Status {
 	return results.Warn
 }
 
+// lifetime returns the month in which something runs out, or one beyond the Horizon. f may be nil.
+func (f *Forecast) lifetime() int {
+	if f == nil || f.RunsOut == nil {
+		return Horizon + 1
+	}
+	return f.RunsOut.Month
+}
+
 // ForecastOfPlan returns the forecast for the volume of a plan whose trials showed c. It returns nil if the load does
 // not grow, or if none is recommended. The sizing model judges every load that the trials do not cover.
 func ForecastOfPlan(plan *results.Plan, c *LoadLimits) *Forecast {

@@ -261,7 +261,7 @@ func (s serverSizing) throughputNeeds() []Need {
 		s.randomReadsNeed(load),
 		s.cacheMissBurstNeed(load),
 		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
-		s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), rateToFinish(load, catchup.WaitBytes())),
+		s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), rateToFinish(load, catchup.WaitBytes()/s.sharedBy)),
 		s.thresholdNeed(ForReplacementTime, load, string(metrics.ReplacementTime), toCopy),
 		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
 		s.backlogNeed(load),

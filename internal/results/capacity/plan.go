@@ -140,9 +140,7 @@ func untriedAbove(passed Trial) Trial {
 
 // findBlocker returns a problem of a check that no lower load solves, or nil.
 func findBlocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
-	overloaded := slices.ContainsFunc(v.With(evaluate.Warned, evaluate.Failed), func(f evaluate.Finding) bool {
-		return f.AboutCapacity() && f.Metric() != metrics.Backlog // a stall by itself can cause a backlog
-	})
+	overloaded := isOverloaded(v)
 	for _, f := range v.Problems() {
 		unsafe := f.AboutDurability() && v.Durability.AtRisk()
 		// A stall without an overload is the volume's own. A short trial could miss it, and pass by chance.
@@ -155,4 +153,11 @@ func findBlocker(run *results.Run, v evaluate.Verdict) *evaluate.Finding {
 		}
 	}
 	return nil
+}
+
+// isOverloaded reports whether a verdict shows that the volume was short of a rate.
+func isOverloaded(v evaluate.Verdict) bool {
+	return slices.ContainsFunc(v.With(evaluate.Warned, evaluate.Failed), func(f evaluate.Finding) bool {
+		return f.AboutCapacity() && f.Metric() != metrics.Backlog // a stall by itself can cause a backlog
+	})
 }

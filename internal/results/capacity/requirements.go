@@ -132,6 +132,9 @@ type sizing struct {
 	demand workload.Demand
 	// burst replaces the burst of every server, unless it is 0.
 	burst float64
+	// sharedBy is the number of volumes that the backend of each one limits together, or 0 if they are separate. A replacement
+	// can use all that they have to spare, so each needs only its part of that.
+	sharedBy float64
 }
 
 // serverSizing derives the needs of one server.
@@ -140,6 +143,7 @@ type serverSizing struct {
 	thresholds []profiles.Threshold
 	demand     workload.Demand
 	burst      float64 // bytes; see workload.WritebackBurst
+	sharedBy   float64 // at least 1; see sizing
 	// quieter is the workload at the highest rates at which its streams read from the volume. A small stream stays in the
 	// page cache only while it is busy, and its volume must also serve the quieter hours.
 	quieter workload.Workload
@@ -171,6 +175,7 @@ func (s sizing) each() []serverSizing {
 	servers := slices.Clone(s.servers)
 	for i, server := range servers {
 		servers[i].burst = cmp.Or(s.burst, server.burst)
+		servers[i].sharedBy = max(1, s.sharedBy)
 		servers[i].thresholds = s.thresholds
 		if server.workload.Member != "" {
 			servers[i].thresholds = applyingTo(server.workload, s.thresholds)
@@ -194,7 +199,7 @@ func (s sizing) most(amount func(serverSizing) float64) (most float64) {
 
 // newServerSizing returns the sizing of w without thresholds. It has the cold reads of the quieter hours, if those are more.
 func newServerSizing(w workload.Workload) serverSizing {
-	s := serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, quieter: w}
+	s := serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, sharedBy: 1, quieter: w}
 	if !slices.ContainsFunc(w.Streams, workload.StreamGroup.StaysInPageCache) {
 		return s
 	}

@@ -115,7 +115,8 @@ func (r Restart) longestStart() float64 {
 func (s sizing) catchupVolumes(throughput float64) workload.CatchupVolumes {
 	load := s.most(func(server serverSizing) float64 { return server.demand.Throughput() })
 	throughput = max(1, throughput) // idle streams may require none
-	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Fsync: s.fsyncSeconds()}
+	backend := throughput * max(1, s.sharedBy)
+	return workload.CatchupVolumes{Reads: backend, Writes: backend, Utilization: load / throughput, Shared: s.sharedBy > 1, Fsync: s.fsyncSeconds()}
 }
 
 // fsyncSeconds returns the latency of a typical fsync, or a lower one if the requirements ask for that.

@@ -23,7 +23,6 @@ func SharedShortages(run *results.Run, f evaluate.Finding, combined []evaluate.C
 	s, _ := sizingOfRun(run, thresholdsToFix(run, f))
 	alone := s.requirements()
 	s.burst = evaluate.WritebackBurst(run) // directories on one file system share theirs
-	asTested := s.requirements()
 	for _, c := range combined {
 		rateOf := func(r Requirements) float64 {
 			if c.Metric == metrics.ThroughputUtilization {
@@ -31,7 +30,8 @@ func SharedShortages(run *results.Run, f evaluate.Finding, combined []evaluate.C
 			}
 			return r.IOPS.Required
 		}
-		required := float64(len(c.SharedBy)) * rateOf(asTested)
+		s.sharedBy = float64(len(c.SharedBy))
+		required := s.sharedBy * rateOf(s.requirements())
 		if slices.Contains(c.SharedBy, run.Name) && c.Shared.Together < required {
 			short = append(short, SharedShortage{c, required, rateOf(alone)})
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
@@ -21,8 +22,41 @@ type Supply struct {
 	longQueue bool
 	// writebackAge is that of the machine on which the volume was measured, or 0.
 	writebackAge time.Duration
-	// proven is the load that the trials of a plan recommend, or nil.
+	// sharedBy is as in sizing. Limits are then the part of one volume.
+	sharedBy float64
+	// tested is the load whose demand was measured on the volume, or nil.
+	tested *testedLoad
+	// proven is a load that has passed, such as the one that the trials of a plan recommend, or nil.
 	proven *provenLoad
+}
+
+// testedLoad is the demand of a load that has run, by the formula and as measured.
+type testedLoad struct {
+	modeled  workload.Demand
+	measured evaluate.MeasuredDemand
+}
+
+// testedLoadOf returns the load of a run, or nil if the run has not measured its demand.
+func testedLoadOf(run *results.Run) *testedLoad {
+	measured := evaluate.DemandOf(run)
+	if measured == nil {
+		return nil
+	}
+	return &testedLoad{newServerSizing(run.Workload).demand, *measured}
+}
+
+// raise raises a demand by the factor by which the measured one exceeds the formula's.
+func (t testedLoad) raise(d *workload.Demand) {
+	raised := func(own, modeled, measured float64) float64 {
+		if modeled == 0 {
+			return max(own, measured)
+		}
+		return max(own, own/modeled*measured)
+	}
+	d.WriteIOPS = raised(d.WriteIOPS, t.modeled.WriteIOPS, t.measured.WriteIOPS)
+	d.ReadIOPS = raised(d.ReadIOPS, t.modeled.ReadIOPS, t.measured.ReadIOPS)
+	d.WriteThroughput = raised(d.WriteThroughput, t.modeled.WriteThroughput, t.measured.WriteThroughput)
+	d.ReadThroughput = raised(d.ReadThroughput, t.modeled.ReadThroughput, t.measured.ReadThroughput)
 }
 
 // provenLoad is a workload that has run on a volume, and passed.
@@ -71,6 +105,10 @@ type measuredVolume struct {
 	throughput evaluate.Capacity
 	// fsyncSeconds is the median, or 0 if it was not measured.
 	fsyncSeconds float64
+	// sharedBy is as in sizing.
+	sharedBy float64
+	// hasSettled reports that every rate has a low end; see measure.SustainedRate.
+	hasSettled bool
 }
 
 // measuredVolumeOf returns the volume of a run. ok is false if the run does not show its capacity.
@@ -80,6 +118,8 @@ func measuredVolumeOf(run *results.Run) (_ measuredVolume, ok bool) {
 		throughput: evaluate.SustainedCapacityOf(run, metrics.WriteThroughput),
 	}
 	reads := evaluate.SustainedCapacityOf(run, metrics.ReadThroughput)
+	v.sharedBy = evaluate.WholeBackendFactor(run, reads)
+	v.hasSettled = min(v.iops.Low, v.throughput.Low, reads.Low) > 0
 	if reads.Value > 0 && reads.Value < v.throughput.Value {
 		v.throughput = reads
 	}
@@ -101,6 +141,7 @@ func worstVolumeOf(run *results.Run) (worst measuredVolume, ok bool) {
 		}
 		if v.throughput.Value < worst.throughput.Value {
 			worst.throughput = v.throughput
+			worst.sharedBy = v.sharedBy
 		}
 	}
 	return worst, ok

@@ -25,7 +25,7 @@ func catchupVolumesOf(run *results.Run) (_ workload.CatchupVolumes, ok bool) {
 	if demand == nil || reads.Value <= 0 || writes.Value <= 0 {
 		return workload.CatchupVolumes{}, false
 	}
-	readFactor, writeFactor := wholeBackendFactor(run, reads), wholeBackendFactor(run, writes)
+	readFactor, writeFactor := WholeBackendFactor(run, reads), WholeBackendFactor(run, writes)
 	var fsync float64
 	if fsyncs := run.Rounds.Readings(metrics.Fsync).Merged(); fsyncs.Count() > 0 {
 		fsync = fsyncs.Quantile(0.5)
@@ -38,9 +38,9 @@ func catchupVolumesOf(run *results.Run) (_ workload.CatchupVolumes, ok bool) {
 	}, true
 }
 
-// wholeBackendFactor returns how many times its capacity a volume has while the others are not saturated. A replacement
+// WholeBackendFactor returns how many times its capacity a volume has while the others are not saturated. A replacement
 // has the same I/O on any number of volumes, so it can use all that a shared backend has to spare.
-func wholeBackendFactor(run *results.Run, c Capacity) float64 {
+func WholeBackendFactor(run *results.Run, c Capacity) float64 {
 	factor := 1.0
 	if run.Assumed.SharedBackend {
 		factor = loadOfAllServers(run, c.Metric)

@@ -1,6 +1,9 @@
 package volumetype
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Limits are the published limits of a volume of one size.
 type Limits struct {
@@ -63,6 +66,14 @@ type Shortfall struct {
 // full burst credit, and the sustained load may not use any. Separate read and write limits are assumed
 // to share the volume, in the proportion of the load.
 func (l Limits) Shortfall(need RequiredIO) *Shortfall {
+	if all := l.Shortfalls(need); all != nil {
+		return &all[0]
+	}
+	return nil
+}
+
+// Shortfalls returns the first shortfall of each quantity.
+func (l Limits) Shortfalls(need RequiredIO) (all []Shortfall) {
 	sustained, worst := need.Sustained, need.WorstMinute
 	for _, s := range []Shortfall{
 		{IOPS, mixedIOPS(worst, l.Reads.OneMinuteRate(), l.Writes.OneMinuteRate()), worst.Reads + worst.Writes},
@@ -70,11 +81,12 @@ func (l Limits) Shortfall(need RequiredIO) *Shortfall {
 		{IOPS, mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), sustained.Reads + sustained.Writes},
 		{Throughput, l.Throughput.Sustained, sustained.Bytes},
 	} {
-		if s.Required > s.Offered {
-			return new(s)
+		isNew := !slices.ContainsFunc(all, func(other Shortfall) bool { return other.Quantity == s.Quantity })
+		if s.Required > s.Offered && isNew {
+			all = append(all, s)
 		}
 	}
-	return nil
+	return all
 }
 
 // mixedIOPS returns the total IOPS at the read/write ratio of load, given the two limits.

@@ -1,0 +1,231 @@
+package report
+
+// This file has the report of plan on a saved check: whether its volumes could take another load.
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"storebench/internal/profiles/workload"
+	"storebench/internal/report/page"
+	"storebench/internal/results"
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/evaluate"
+	"storebench/internal/results/volumetype"
+)
+
+// whatIfBuilder builds the report of a capacity.WhatIf.
+type whatIfBuilder struct {
+	capacity.WhatIf
+	check *results.Check
+	// checked is the verdict of the whole check.
+	checked     results.Status
+	assumptions []string
+}
+
+// OfWhatIf returns the report of capacity.NewWhatIf, or its error. assumptions are those about the other load.
+func OfWhatIf(check *results.Check, req capacity.Request, assumptions []string) (Report, error) {
+	answer, err := capacity.NewWhatIf(check, req)
+	if err != nil {
+		return Report{}, err
+	}
+	r := whatIfBuilder{answer, check, evaluate.OfCheck(check).Verdict.Status, assumptions}
+	worst := r.worstProblem()
+	summary := r.summary(worst)
+	report := OfPage(r.page(worst), summary, r.Status)
+	report.Checks[0].Message = worst.Headline
+	if r.Forecast.Status() == results.Warn { // --fail-on warn must see that behind an unknown answer
+		report.Checks = append(report.Checks, page.Check{Group: report.Title, Name: "runs out", Outcome: page.Warned})
+	}
+	report.Records = r.records()
+	report.Metrics = verdictMetrics("what-if", check.Recording(), summaryJSON{Verdict: r.Status})
+	report.Metrics.Add(requiredIOPSGauge, nil, &r.After.IOPS.Required)
+	report.Metrics.Add(requiredThroughputGauge, nil, &r.After.Throughput.Required)
+	return report, nil
+}
+
+func (r whatIfBuilder) page(worst problem) page.Page {
+	p := page.Page{
+		Title: "Capacity for another load", Stamp: stamp(r.check.Recording(), natsServerOf(r.Checked)),
+		Scope: r.scope(), Status: r.Status.String(),
+		Answer: append(page.Lines{{Name: r.label(), Value: worst.Headline}}, worst.lines()...),
+		More:   "For each need, the restart times and the Helm values, add -v.",
+	}
+	if r.Status <= results.Warn {
+		p.Answer.Add("Recovery", summarizeRecovery(r.Recovery, results.PassPromise.Ack))
+		p.Answer.Add("Next", "Confirm that with a check of this load.")
+	}
+	p.Answer = append(p.Answer, sentenceLines("Assumes", r.assumptions)...)
+	input := page.Part{Title: "The other load", Lines: workloadLines(r.Changed.Workload)}
+	p.Parts = slices.Concat(
+		[]page.Part{r.comparisonPart()}, growthPartsOf(r.Forecast, "measured volume"),
+		page.Fold(r.needsPart(), recoveryPart(r.Recovery, "this volume"), input))
+	return p
+}
+
+// scope returns the volumes and both loads.
+func (r whatIfBuilder) scope() (lines page.Lines) {
+	name, volumes := "Volume", r.Checked.VolumeName()
+	if others := len(r.check.Volumes) - 1; others > 0 {
+		name = "Volumes"
+		volumes += " and " + strconv.Itoa(others) + " more"
+	}
+	lines.Add(name, volumes+", as measured on "+r.check.Recording().Started.Format("2006-01-02")+" ("+statusLabel(r.checked)+")")
+	before, after := serverSettings(r.Checked.Workload), serverSettings(r.Changed.Workload)
+	unlike := func(own, other []string) string {
+		return strings.Join(slices.DeleteFunc(slices.Clone(own), func(s string) bool { return slices.Contains(other, s) }), ", ")
+	}
+	lines.Add("Checked", page.JoinNonEmpty(workloadSummary(r.Checked.Workload)[0].Value, unlike(before, after)))
+	lines.Add("What if", page.JoinNonEmpty(workloadSummary(r.Changed.Workload)[0].Value, unlike(after, before)))
+	return lines
+}
+
+// serverSettings returns the settings of a server, and the size of its store, which workloadSummary leaves out.
+func serverSettings(w workload.Workload) []string {
+	s := w.Server
+	settings := []string{
+		"sync_interval " + s.SyncInterval.String(), withPrefix("cipher ", s.Cipher), withPrefix("defaults of ", s.Version),
+		"I/O semaphore " + strconv.Itoa(s.Semaphore),
+	}
+	if w.SizeKnown() {
+		settings = append(settings, formatSpace(w.Whole().StoreSize())+" stored")
+	}
+	if s.HasMemoryLimit() {
+		settings = append(settings, s.Memory.Human()+" of memory")
+	}
+	return unique(settings)
+}
+
+// comparedQuantity is a row of the comparison of two loads.
+type comparedQuantity struct {
+	name     string
+	resource capacity.Resource
+	quantity volumetype.Quantity
+	amount   func(capacity.Amounts) float64
+	of       func(capacity.Requirements) capacity.Requirement
+}
+
+var comparedQuantities = []comparedQuantity{
+	{
+		"IOPS", capacity.IOPS, volumetype.IOPS, func(a capacity.Amounts) float64 { return a.IOPS },
+		func(r capacity.Requirements) capacity.Requirement { return r.IOPS },
+	},
+	{
+		"throughput", capacity.Throughput, volumetype.Throughput, func(a capacity.Amounts) float64 { return a.Throughput },
+		func(r capacity.Requirements) capacity.Requirement { return r.Throughput },
+	},
+	{
+		"median fsync", capacity.FsyncLatency, volumetype.FsyncLatency, func(a capacity.Amounts) float64 { return a.FsyncLatency },
+		func(r capacity.Requirements) capacity.Requirement { return r.FsyncLatency },
+	},
+	{
+		"size", capacity.Space, volumetype.Size, func(a capacity.Amounts) float64 { return a.Size },
+		func(r capacity.Requirements) capacity.Requirement {
+			if r.Size.Required == 0 { // some streams have an unknown size
+				return r.MinSize
+			}
+			return r.Size
+		},
+	},
+}
+
+// comparisonPart has what the volume offers, and what each load requires.
+func (r whatIfBuilder) comparisonPart() page.Part {
+	p := page.Part{
+		Columns: []string{"Each server", "#volume has", "#checked load needs", "#other load needs"}, KeepTogether: true,
+		Footnote: "The needs come from a model. They cover bursts, a failover and a replacement, with a margin of 25%.",
+	}
+	for _, q := range comparedQuantities {
+		before, after := q.of(r.Before).Required, q.of(r.After).Required
+		if before == 0 && after == 0 {
+			continue
+		}
+		unit := quantityUnits[q.quantity]
+		name := q.name
+		if unit.name != name {
+			name = withDetail(name, unit.name)
+		}
+		has := unit.number(q.amount(r.Volume))
+		if slices.Contains(r.LowerBounds, q.resource) {
+			has = "≥ " + has
+		}
+		p.Rows = append(p.Rows, []string{name, has, unit.number(before), unit.number(after)})
+		p.Outcomes = append(p.Outcomes, r.outcomeOf(q))
+	}
+	return p
+}
+
+// outcomeOf returns the mark of a row.
+func (r whatIfBuilder) outcomeOf(q comparedQuantity) page.CheckResult {
+	isAbout := func(s capacity.Shortage) bool { return s.Resource == q.resource }
+	switch {
+	case slices.ContainsFunc(r.Short, isAbout):
+		return page.Failed
+	case slices.ContainsFunc(r.MayBeShort, isAbout), q.amount(r.Volume) == 0:
+		return page.Inconclusive
+	}
+	return page.Passed
+}
+
+// needsPart has every need of both loads.
+func (r whatIfBuilder) needsPart() page.Part {
+	p := page.Part{
+		Title: "All needs", Columns: []string{"needed for", "#checked load", "#other load"}, KeepTogether: true,
+		Footnote: "The strictest need for each quantity decides.",
+	}
+	for _, q := range comparedQuantities {
+		unit := quantityUnits[q.quantity]
+		for _, n := range q.of(r.After).Needs {
+			p.Rows = append(p.Rows, []string{unit.name + ", " + n.Purpose.Name(), unit.number(q.of(r.Before).Of(n.Purpose)), unit.number(n.Required)})
+		}
+	}
+	return p
+}
+
+// whatIfJSON is the summary. Its requirements have the keys of plan --requirements.
+type whatIfJSON struct {
+	Verdict results.Status `json:"verdict"`
+	problem
+	capacity.Requirements
+	Workload workload.Workload  `json:"workload"`
+	Volume   capacity.Amounts   `json:"volume"`
+	Checked  checkedLoadJSON    `json:"checked"`
+	Recovery *capacity.Recovery `json:"recovery,omitempty"`
+	Forecast *capacity.Forecast `json:"forecast,omitempty"`
+}
+
+// checkedLoadJSON is the saved check, and what its load requires.
+type checkedLoadJSON struct {
+	Run     string         `json:"run"`
+	Verdict results.Status `json:"verdict"`
+	capacity.Requirements
+}
+
+func (r whatIfBuilder) summary(worst problem) whatIfJSON {
+	return whatIfJSON{
+		Verdict: r.Status, problem: worst, Requirements: r.After, Workload: r.Changed.Workload, Volume: r.Volume,
+		Checked: checkedLoadJSON{r.check.Recording().ID, r.checked, r.Before}, Recovery: r.Recovery, Forecast: r.Forecast,
+	}
+}
+
+// records returns the CSV, whose columns are among those of the requirements.
+func (r whatIfBuilder) records() [][]string {
+	records := newRecords([]string{"kind", "iops", "bytes_per_second", "size_bytes", "fsync_p50_ms", "month"})
+	rec := r.check.Recording()
+	add := func(kind string, a capacity.Amounts, month int) {
+		fields := []string{
+			kind, csvAmount(a.IOPS, 1), csvAmount(a.Throughput, 1), csvAmount(a.Size, 1), csvAmount(a.FsyncLatency, 1e3), strconv.Itoa(month),
+		}
+		records = append(records, append(fields, originFields(r.Checked.VolumeName(), rec.Labels, rec.Started)...))
+	}
+	add("measured", r.Volume, 0)
+	add("checked", r.Before.Amounts(), 0)
+	add("required", r.After.Amounts(), 0)
+	if r.Forecast != nil {
+		for _, m := range r.Forecast.ByMonth {
+			add("month", m.Amounts, m.Month)
+		}
+	}
+	return records
+}
