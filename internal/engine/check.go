@@ -218,11 +218,17 @@ func inRunningOrder(steps []profileStep) []profileStep {
 			others = append(others, s)
 		}
 	}
-	workload := slices.IndexFunc(others, func(s profileStep) bool { return s.Probe.Info().MeasuresDemand })
+	workload := slices.IndexFunc(others, func(s profileStep) bool { return isWorkload(s.ProbeStep) })
 	if workload < 0 {
 		return steps
 	}
 	return slices.Insert(others, workload+1, saturations...)
+}
+
+// isWorkload reports whether s runs the steady load. The Info of its probe would say so too, but sizes every stream.
+func isWorkload(s runner.ProbeStep) bool {
+	_, is := s.Probe.(*probes.Workload)
+	return is
 }
 
 // stepsWithinDuration returns the steps that together should take the duration of the run. A duration
@@ -326,7 +332,7 @@ func lengthForVerdict(duration float64, steps []runner.ProbeStep) float64 {
 
 // allowsVerdict reports whether s is the workload, and runs long enough for exit code 0.
 func (r roundScale) allowsVerdict(s runner.ProbeStep) bool {
-	return s.Probe.Info().MeasuresDemand && scaled(s.Duration, r.length).Round(time.Second) >= evaluate.MinLoad
+	return isWorkload(s) && scaled(s.Duration, r.length).Round(time.Second) >= evaluate.MinLoad
 }
 
 // apply returns s with scaled rounds. Their warm-up may shrink, but does not grow. The final steps of a soak

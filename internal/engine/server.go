@@ -50,6 +50,9 @@ func hasFixedSemaphore(binary runner.Server) bool {
 
 // clusterNotes returns the caveats about options of the test cluster that have no effect on steps.
 func clusterNotes(r runner.Runner, server workload.Server, steps []runner.ProbeStep) (notes []string) {
+	if r.MemoryDir == "" && r.Server.IsEmbedded() {
+		return nil
+	}
 	runsCluster := slices.ContainsFunc(steps, func(s runner.ProbeStep) bool { return s.Probe.Info().RunsCluster() })
 	if !runsCluster {
 		if r.MemoryDir != "" {

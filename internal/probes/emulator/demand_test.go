@@ -14,7 +14,7 @@ import (
 func TestDemandAddsGroups(t *testing.T) {
 	groupWith := func(persistMode string, fsyncs int64) *emulatedGroup {
 		g := &emulatedGroup{StreamGroup: group{Replicas: 1, Config: workload.StreamConfig{PersistMode: persistMode}}}
-		g.costs = server{SyncInterval: workload.SyncAlways}.Costs(g.StreamGroup)
+		g.costs = new(server{SyncInterval: workload.SyncAlways}).Costs(g.StreamGroup)
 		g.storedBytes.Store(1000)
 		g.stateWrites.Store(10)
 		g.fsyncs.Store(fsyncs)

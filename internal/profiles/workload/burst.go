@@ -70,7 +70,7 @@ func (b WritebackBurst) PartOfEach(servers int) WritebackBurst {
 }
 
 // withinMemory limits bytes of unsynced data to what the server's memory holds.
-func (s Server) withinMemory(bytes float64) float64 {
+func (s *Server) withinMemory(bytes float64) float64 {
 	if s.MaxUnsynced == 0 {
 		return bytes
 	}
@@ -80,7 +80,7 @@ func (s Server) withinMemory(bytes float64) float64 {
 // streamWriteback returns what one stream of g adds to a burst: its dirty blocks and its Raft log. If the device
 // limits the writeback, only the blocks of one pass count. The kernel writes whole files, so those are one block and
 // the blocks that were filled since the last pass.
-func (s Server) streamWriteback(g StreamGroup, age time.Duration) WritebackBurst {
+func (s *Server) streamWriteback(g StreamGroup, age time.Duration) WritebackBurst {
 	streams := float64(g.Count)
 	dirtySeconds := s.dirtyAgeWith(g, age).Seconds()
 	throughput := s.dirtyThroughput(g) / streams
@@ -96,7 +96,7 @@ func (s Server) streamWriteback(g StreamGroup, age time.Duration) WritebackBurst
 
 // dirtyThroughput returns the bytes per second of the blocks of g that wait for the writeback. An erase syncs the
 // block that it rewrites.
-func (s Server) dirtyThroughput(g StreamGroup) float64 {
+func (s *Server) dirtyThroughput(g StreamGroup) float64 {
 	return s.BlockThroughput(g) - s.eraseThroughput(g)
 }
 

@@ -53,7 +53,7 @@ func (w Workload) Catchup() Catchup {
 
 // sentBlockBytes returns the bytes that one stream of g reads from the volume at a time while it is copied. A stream
 // of unknown size counts as large.
-func (s Server) sentBlockBytes(g StreamGroup) float64 {
+func (s *Server) sentBlockBytes(g StreamGroup) float64 {
 	block := float64(max(s.BlockSize(g), g.RecordSize()))
 	size, known := g.FullSize()
 	if !known {

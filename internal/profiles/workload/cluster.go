@@ -113,7 +113,7 @@ func (w Workload) placed(state ClusterState) Workload {
 
 // getRateWithAllUp returns the GetRate for which ServerGetRate, which assumes that one replica is down, is the fraction of
 // one replica while all are running.
-func (g StreamGroup) getRateWithAllUp() float64 {
+func (g *StreamGroup) getRateWithAllUp() float64 {
 	return g.GetRate * float64(max(1, g.Replicas-1)) / float64(g.Replicas)
 }
 
@@ -195,7 +195,7 @@ func (g StreamGroup) part(streams int) StreamGroup {
 }
 
 // withLoadFraction returns g with a fraction of its rates, keys and stored messages.
-func (g StreamGroup) withLoadFraction(fraction float64) StreamGroup {
+func (g *StreamGroup) withLoadFraction(fraction float64) StreamGroup {
 	part := g.withRatesScaled(fraction)
 	part.Keys = fractionOf(g.Keys, fraction)
 	if g.Config.MaxMsgsPerSubject > 0 && g.Stored == 0 { // the default number of keys is a total too

@@ -138,7 +138,7 @@ func TestPartOfABucketHasItsShareOfTheKeys(t *testing.T) {
 		g.Count, g.Rate, g.Size, g.Replicas = 10, 100, 1<<10, 3
 		g.Config.MaxMsgsPerSubject = 1
 		whole, _ := g.FullSize()
-		part, _ := g.part(2).FullSize()
+		part, _ := new(g.part(2)).FullSize()
 		if math.Abs(float64(part)/float64(whole)-0.2) > 0.001 {
 			t.Errorf("2 of the 10 buckets of %+v hold %s of %s", g, part, whole)
 		}

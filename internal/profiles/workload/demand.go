@@ -171,17 +171,17 @@ func (w Workload) LargestBlockLoad() float64 {
 }
 
 // readsColdBlocks reports whether the streams of g load blocks from the volume.
-func (g StreamGroup) readsColdBlocks() bool { return g.ColdReadThroughput() > 0 || g.HasRandomReads() }
+func (g *StreamGroup) readsColdBlocks() bool { return g.ColdReadThroughput() > 0 || g.HasRandomReads() }
 
 // coldBlockBytes returns an upper bound on the size of a block that a stream of g loads.
-func (g StreamGroup) coldBlockBytes() float64 {
+func (g *StreamGroup) coldBlockBytes() float64 {
 	groupSize := cmp.Or(g.StoreSize(), largestSize) // 0 is unknown
 	return min(upstream.LargeBlock, float64(groupSize)/float64(g.Count))
 }
 
 // blockLoad returns the bytes of a cold block of g, plus the bytes that one of its streams writes back at
 // once.
-func (s Server) blockLoad(g StreamGroup) float64 {
+func (s *Server) blockLoad(g StreamGroup) float64 {
 	block := g.coldBlockBytes()
 	dirtyPerStream := g.KeptBytes(s.DirtyAge(g)) / float64(g.Count)
 	writeback := min(block, dirtyPerStream)
@@ -205,4 +205,4 @@ func (w Workload) space() float64 {
 }
 
 // UsableFraction returns the part of the free space that the streams may fill.
-func (s Server) UsableFraction() float64 { return cmp.Or(s.StoreFraction, DefaultStoreFraction) }
+func (s *Server) UsableFraction() float64 { return cmp.Or(s.StoreFraction, DefaultStoreFraction) }

@@ -23,7 +23,7 @@ const (
 
 // History returns the number of values that each key of a KV bucket keeps. It is 0 if g has no limit per
 // subject, or if most messages find their subject below that limit.
-func (g StreamGroup) History() int {
+func (g *StreamGroup) History() int {
 	if g.overwriteFraction() < minBucketFraction {
 		return 0
 	}
@@ -50,7 +50,7 @@ func (g StreamGroup) EffectiveKeys() int {
 
 // LacksKeys reports whether g has a limit per subject as low as that of a KV bucket, and neither Keys nor Stored, so that
 // its size follows from DefaultKeys alone.
-func (g StreamGroup) LacksKeys() bool {
+func (g *StreamGroup) LacksKeys() bool {
 	limit := g.Config.MaxMsgsPerSubject
 	return limit > 0 && limit <= maxBucketHistory && g.Keys == 0 && g.Stored == 0
 }
@@ -73,7 +73,7 @@ func (g *StreamGroup) SetKeys(keys int) {
 }
 
 // limitedSubjects returns the number of subjects to which max_msgs_per_subject applies, which must be set.
-func (g StreamGroup) limitedSubjects() int {
+func (g *StreamGroup) limitedSubjects() int {
 	if g.Keys > 0 {
 		return g.Keys
 	}
@@ -91,7 +91,7 @@ func (g StreamGroup) limitedSubjects() int {
 
 // fullHistoryBytes returns the bytes that g holds if every subject is at max_msgs_per_subject. It returns 0 without
 // that limit, or if it is a safety cap that the subjects do not reach within serviceLife.
-func (g StreamGroup) fullHistoryBytes() float64 {
+func (g *StreamGroup) fullHistoryBytes() float64 {
 	limit := g.Config.MaxMsgsPerSubject
 	if limit <= 0 {
 		return 0
@@ -105,11 +105,11 @@ func (g StreamGroup) fullHistoryBytes() float64 {
 }
 
 // overwriteRate returns the puts per second that replace a value.
-func (g StreamGroup) overwriteRate() float64 { return g.Rate * g.overwriteFraction() }
+func (g *StreamGroup) overwriteRate() float64 { return g.Rate * g.overwriteFraction() }
 
 // overwriteFraction returns the fraction of the messages, from 0 to 1, that find their subject at its limit. It is below
 // 1 if another limit, such as a TTL, removes messages first. Each message goes to a random subject.
-func (g StreamGroup) overwriteFraction() float64 {
+func (g *StreamGroup) overwriteFraction() float64 {
 	fullHistory := g.fullHistoryBytes()
 	if g.Config.Kind() != KindKV || fullHistory == 0 {
 		return 0

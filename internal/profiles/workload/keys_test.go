@@ -65,7 +65,8 @@ func TestOverwriteShare(t *testing.T) {
 	for _, limit := range []int{1, 5, 100} {
 		for _, fill := range []float64{0.3, 0.6, 0.9, 1} {
 			config := StreamConfig{MaxMsgsPerSubject: limit, MaxMsgs: int(fill * keys * float64(limit))}
-			got := StreamGroup{Count: 1, Rate: 1, Size: 100, Keys: keys, Config: config}.overwriteRate()
+			g := StreamGroup{Count: 1, Rate: 1, Size: 100, Keys: keys, Config: config}
+			got := g.overwriteRate()
 			if want := simulateOverwrites(keys, config); got < want-0.02 || got > want+0.25 {
 				t.Errorf("limit %d, %v full: %.3f of the messages overwrite, want %.3f", limit, fill, got, want)
 			}

@@ -31,7 +31,7 @@ func (w Workload) knownLayout() layout {
 }
 
 // unplacedReplicas returns the number of replicas of g that its Layout does not have.
-func (g StreamGroup) unplacedReplicas() int {
+func (g *StreamGroup) unplacedReplicas() int {
 	unplaced := g.Count * g.Replicas
 	for _, streams := range g.Layout {
 		unplaced -= min(streams, g.Count)

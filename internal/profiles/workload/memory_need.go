@@ -153,10 +153,10 @@ const (
 )
 
 // HasMemoryLimit reports whether the user has given the memory of the server.
-func (s Server) HasMemoryLimit() bool { return s.Memory > 0 && !s.MemoryAssumed }
+func (s *Server) HasMemoryLimit() bool { return s.Memory > 0 && !s.MemoryAssumed }
 
 // MemoryRisk compares the memory limit that the user has given with a need.
-func (s Server) MemoryRisk(need MemoryNeed) MemoryRisk {
+func (s *Server) MemoryRisk(need MemoryNeed) MemoryRisk {
 	// GOMEMLIMIT does not cover all of a process's memory, and Go may exceed it for a moment.
 	const maxGoFraction = 0.9
 	limit := float64(s.Memory)

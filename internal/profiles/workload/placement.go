@@ -55,7 +55,7 @@ const (
 )
 
 // Imbalance returns why one server may get all streams of g, or Balanced.
-func (g StreamGroup) Imbalance() Imbalance {
+func (g *StreamGroup) Imbalance() Imbalance {
 	switch {
 	case g.Pinned:
 		return ByPlacement
@@ -91,14 +91,14 @@ func (w Workload) placementTotals() (t placementTotals) {
 }
 
 // raftGroups returns the number of Raft groups of the replicated streams of g and of their consumers.
-func (g StreamGroup) raftGroups() float64 { return float64(g.Count + g.CountConsumers(g.Replicates)) }
+func (g *StreamGroup) raftGroups() float64 { return float64(g.Count + g.CountConsumers(g.Replicates)) }
 
-func (g StreamGroup) raftGroupsPerStream() float64 {
+func (g *StreamGroup) raftGroupsPerStream() float64 {
 	return math.Ceil(g.raftGroups() / float64(g.Count))
 }
 
 // countedBytes returns the most bytes that one replica of the streams of g takes from what a server reports as free.
-func (g StreamGroup) countedBytes() float64 {
+func (g *StreamGroup) countedBytes() float64 {
 	full, _ := g.PeakSize() // 0 if it is unknown
 	return float64(max(full, g.Reserved()))
 }

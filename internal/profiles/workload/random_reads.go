@@ -74,7 +74,7 @@ func (g StreamGroup) ServerGetRate() float64 {
 
 // WorkingSetSize returns the bytes that the gets and overwrites of g choose from. If the working set grows
 // without limit, known is false and size is larger than any memory.
-func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
+func (g *StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 	size, known = g.FullSize()
 	if !known {
 		size = largestSize
@@ -91,7 +91,7 @@ func (g StreamGroup) WorkingSetSize() (size units.Size, known bool) {
 //
 // With a history of n values, the positions of the newest values have a standard deviation of 1/n of the
 // bucket, and the positions of the oldest values 1/√n.
-func (g StreamGroup) historyFraction() float64 {
+func (g *StreamGroup) historyFraction() float64 {
 	const deviations = 4 // the width of each touched region, in standard deviations
 	history := 1.0
 	if g.Kind() == KindKV {
@@ -108,7 +108,7 @@ func (g StreamGroup) historyFraction() float64 {
 }
 
 // randomReads returns the RandomReads of g without their CacheMissRatio.
-func (s Server) randomReads(g StreamGroup) RandomReads {
+func (s *Server) randomReads(g StreamGroup) RandomReads {
 	if !g.HasRandomReads() {
 		return RandomReads{}
 	}
@@ -125,7 +125,7 @@ func (s Server) randomReads(g StreamGroup) RandomReads {
 
 // loadedBlockSize returns the bytes in a block of g. A block is no larger than its stream, and holds a whole
 // number of messages, at least one.
-func (s Server) loadedBlockSize(g StreamGroup) int64 {
+func (s *Server) loadedBlockSize(g StreamGroup) int64 {
 	capacity := s.BlockSize(g)
 	if groupSize, known := g.FullSize(); known {
 		streamSize := int64(groupSize) / int64(max(1, g.Count))

@@ -39,7 +39,7 @@ func (g StreamGroup) changedBy(rate, stored float64) StreamGroup {
 }
 
 // atRateFactor returns g with its rates multiplied by factor, and with the stored size that follows from them.
-func (g StreamGroup) atRateFactor(factor float64) StreamGroup {
+func (g *StreamGroup) atRateFactor(factor float64) StreamGroup {
 	scaled := g.withRatesScaled(factor)
 	if g.Stored == 0 {
 		return scaled

@@ -162,7 +162,7 @@ func tooManyConsumersError(group string, consumers, limit int) error {
 
 // pendingMessages returns the most messages that await the ack of one consumer, after assumedAckTime. It counts only
 // consumers that save those on the volume, and reports whether g has any.
-func (g StreamGroup) pendingMessages() (pending float64, saved bool) {
+func (g *StreamGroup) pendingMessages() (pending float64, saved bool) {
 	for _, c := range g.Consumers {
 		if !c.Config.SavesPending() {
 			continue

@@ -25,17 +25,17 @@ const largestSize = 1 << 54
 func cappedSize(bytes float64) units.Size { return units.Size(min(bytes, largestSize)) }
 
 // RecordSize returns an upper bound on the bytes that a message takes in a block.
-func (g StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead }
+func (g *StreamGroup) RecordSize() int64 { return int64(g.Size) + recordOverhead }
 
 // ByteRate returns the bytes per second that the streams store.
 func (g StreamGroup) ByteRate() float64 { return g.Rate * float64(g.RecordSize()) }
 
 // keptRate returns the msg/s that are published to the streams and not erased.
-func (g StreamGroup) keptRate() float64 { return g.Rate - g.EraseRate }
+func (g *StreamGroup) keptRate() float64 { return g.Rate - g.EraseRate }
 
 // drainedByConsumers reports whether messages stay only until they are consumed. An interest stream without
 // consumers drops its messages, whereas a work queue without consumers keeps them.
-func (g StreamGroup) drainedByConsumers() bool {
+func (g *StreamGroup) drainedByConsumers() bool {
 	if g.Config.Retention == RetentionInterest {
 		return true
 	}
@@ -57,7 +57,7 @@ const (
 )
 
 // SizeBasis returns the setting that determines the size of g while its consumers are stopped.
-func (g StreamGroup) SizeBasis() SizeBasis {
+func (g *StreamGroup) SizeBasis() SizeBasis {
 	_, basis := g.sizeWithoutAcks()
 	return basis
 }
@@ -123,7 +123,7 @@ func (g StreamGroup) sizeCeiling() (_ sizeLimit, found bool) {
 
 // FullSize returns the bytes that all streams of g hold in their steady state: Stored if that is set,
 // and otherwise what their limits or their consumers leave. known is false if the streams grow without limit.
-func (g StreamGroup) FullSize() (size units.Size, known bool) {
+func (g *StreamGroup) FullSize() (size units.Size, known bool) {
 	size, basis := g.sizeWithoutAcks()
 	if basis == ByStored || !g.drainedByConsumers() {
 		return size, basis != Unbounded
@@ -150,14 +150,14 @@ func (g StreamGroup) PeakSize() (size units.Size, known bool) {
 }
 
 // KeptBytes returns the bytes of the messages that are published during a period and not erased.
-func (g StreamGroup) KeptBytes(period time.Duration) float64 {
+func (g *StreamGroup) KeptBytes(period time.Duration) float64 {
 	return g.keptRate() * float64(g.RecordSize()) * period.Seconds()
 }
 
 // StoreSize returns the bytes that the streams of g take on the volume, or 0 if FullSize is unknown. It is
 // PeakSize plus the deleted messages that are still in blocks, plus the Raft logs. The estimates of free
 // space and start-up time, and the requirements, all use it.
-func (g StreamGroup) StoreSize() units.Size {
+func (g *StreamGroup) StoreSize() units.Size {
 	size, known := g.PeakSize()
 	if !known {
 		return 0
@@ -178,7 +178,9 @@ func (g StreamGroup) StoreSize() units.Size {
 }
 
 // StoreSize returns the StoreSize of all groups.
-func (w Workload) StoreSize() units.Size { return Sum(w, StreamGroup.StoreSize) }
+func (w Workload) StoreSize() units.Size {
+	return Sum(w, func(g StreamGroup) units.Size { return g.StoreSize() })
+}
 
 // Reserved returns the bytes that a server sets aside for the max_bytes of g, however little is stored.
 func (g StreamGroup) Reserved() units.Size {
@@ -221,7 +223,7 @@ func (g StreamGroup) WindowBytes(blockSize int64) float64 {
 // A stream with max_bytes or max_msgs gets one of three sizes, selected by a quarter of the stream's estimated
 // size: large if the quarter holds a large block, medium if it holds at least the smallest block, and
 // otherwise the smallest. The block size of any other stream depends on its kind and on encryption.
-func (s Server) BlockSize(g StreamGroup) int64 {
+func (s *Server) BlockSize(g StreamGroup) int64 {
 	estimatedSize := float64(g.Config.MaxBytes)
 	if estimatedSize == 0 {
 		estimatedSize = float64(g.Config.MaxMsgs) * upstream.DefaultMaxPayload

@@ -27,13 +27,13 @@ func (g StreamGroup) StaysInPageCache() bool {
 
 // DeletesOldest reports whether each new message makes a full stream of g delete its oldest message.
 // nats-server loads the oldest block to do so (enforceBytesLimit and expireMsgs in filestore.go).
-func (g StreamGroup) DeletesOldest() bool {
+func (g *StreamGroup) DeletesOldest() bool {
 	return !g.drainedByConsumers() && g.History() == 0 && g.keptRate() > 0
 }
 
 // OldMessageRate returns the msg/s at which the consumers of c move through the old messages of one of their
 // streams. It is 0 if they read new messages.
-func (g StreamGroup) OldMessageRate(c ConsumerGroup) float64 {
+func (g *StreamGroup) OldMessageRate(c ConsumerGroup) float64 {
 	size, known := g.FullSize()
 	switch {
 	case c.Count == 0, known && size == 0, g.History() > 0:
@@ -45,7 +45,7 @@ func (g StreamGroup) OldMessageRate(c ConsumerGroup) float64 {
 }
 
 // streamsReadBy returns the number of streams of g that have a consumer of c.
-func (g StreamGroup) streamsReadBy(c ConsumerGroup) int { return min(c.Count, g.Count) }
+func (g *StreamGroup) streamsReadBy(c ConsumerGroup) int { return min(c.Count, g.Count) }
 
 // ColdReadThroughput returns the bytes per second that g reads sequentially from the volume: the old messages that
 // its limits delete, and the cold messages that its consumers read.
@@ -339,10 +339,10 @@ func (readers coldReaders) placeCursors(firstSeq, retained int64) {
 }
 
 // DirtyAge returns the age by which an fsync or the kernel's writeback has put a message of g on the disk.
-func (s Server) DirtyAge(g StreamGroup) time.Duration { return s.dirtyAgeWith(g, WritebackAge) }
+func (s *Server) DirtyAge(g StreamGroup) time.Duration { return s.dirtyAgeWith(g, WritebackAge) }
 
 // dirtyAgeWith is DirtyAge on a kernel that writes pages back at another age.
-func (s Server) dirtyAgeWith(g StreamGroup, writebackAge time.Duration) time.Duration {
+func (s *Server) dirtyAgeWith(g StreamGroup, writebackAge time.Duration) time.Duration {
 	if s.WaitsForFsync(g) {
 		return 0
 	}
@@ -350,7 +350,7 @@ func (s Server) dirtyAgeWith(g StreamGroup, writebackAge time.Duration) time.Dur
 }
 
 // LogReachesDisk reports whether the Raft log of a stream of g is written back before a snapshot deletes it.
-func (s Server) LogReachesDisk(g StreamGroup) bool {
+func (s *Server) LogReachesDisk(g StreamGroup) bool {
 	dirtyEntries := g.Rate / float64(g.Count) * s.DirtyAge(g).Seconds()
 	dirtyBytes := dirtyEntries * float64(g.Size+entryOverhead)
 	return dirtyEntries < upstream.StreamSnapshotEntries && dirtyBytes < upstream.StreamSnapshotBytes

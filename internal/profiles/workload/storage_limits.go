@@ -161,7 +161,7 @@ func (w Workload) fillSeconds(u StorageUse) float64 {
 }
 
 // sizeAfter returns the most bytes that the streams of g hold a number of seconds after they were empty.
-func (g StreamGroup) sizeAfter(seconds float64) units.Size {
+func (g *StreamGroup) sizeAfter(seconds float64) units.Size {
 	published := cappedSize(g.keptRate() * float64(g.RecordSize()) * seconds)
 	if peak, known := g.PeakSize(); known {
 		return min(published, peak)

@@ -37,7 +37,7 @@ type OperationCosts struct {
 }
 
 // Costs returns the synced writes of the operations of g.
-func (s Server) Costs(g StreamGroup) OperationCosts {
+func (s *Server) Costs(g StreamGroup) OperationCosts {
 	costs := OperationCosts{Snapshot: s.fileCost()}
 	if s.syncedEraseRate(g) > 0 {
 		costs.Erase = fileSync
@@ -61,7 +61,7 @@ func (s Server) Costs(g StreamGroup) OperationCosts {
 }
 
 // fileCost returns the cost of writing a small file durably.
-func (s Server) fileCost() SyncedWrites {
+func (s *Server) fileCost() SyncedWrites {
 	if s.OverwritesFiles {
 		return fileSync
 	}
@@ -70,7 +70,7 @@ func (s Server) fileCost() SyncedWrites {
 
 // syncedBlockCost returns the cost of a new block in a store that syncs its writes (newMsgBlockForWrite in
 // filestore.go).
-func (s Server) syncedBlockCost() SyncedWrites {
+func (s *Server) syncedBlockCost() SyncedWrites {
 	switch {
 	case s.Encrypted():
 		return s.fileCost() // the key of the block
@@ -81,7 +81,7 @@ func (s Server) syncedBlockCost() SyncedWrites {
 }
 
 // stagingCost returns the cost of the temporary store of an atomic batch, if that store syncs its writes.
-func (s Server) stagingCost() SyncedWrites {
+func (s *Server) stagingCost() SyncedWrites {
 	metaFiles := 2.0 // meta.inf and meta.sum
 	renamedMetaFiles := 1.0
 	if s.Encrypted() { // meta.key
@@ -100,14 +100,14 @@ func (s Server) stagingCost() SyncedWrites {
 
 // StagesBatches reports whether the streams stage atomic batches on the volume. A replicated stream stages them in
 // memory.
-func (g StreamGroup) StagesBatches() bool { return g.AtomicBatch > 0 && !g.Replicated() }
+func (g *StreamGroup) StagesBatches() bool { return g.AtomicBatch > 0 && !g.Replicated() }
 
 // syncsStaging reports whether the streams of g stage atomic batches in a store that syncs its writes. Since
 // nats-server 2.15, it does so in every sync mode (newBatchStore in jetstream_batching.go).
-func (s Server) syncsStaging(g StreamGroup) bool { return g.StagesBatches() && !s.FsyncPerMessage }
+func (s *Server) syncsStaging(g StreamGroup) bool { return g.StagesBatches() && !s.FsyncPerMessage }
 
 // storeSyncs returns the synced writes per second that the stores of the streams of g make for their messages.
-func (s Server) storeSyncs(g StreamGroup) SyncedWrites {
+func (s *Server) storeSyncs(g StreamGroup) SyncedWrites {
 	costs := s.Costs(g)
 	var synced SyncedWrites
 	synced.add(g.PublishRate(), costs.Publish)

@@ -194,7 +194,7 @@ func (v *Validator) checkSettings(prefix string, s Schema, config any) {
 
 // conflict describes settings of g that contradict each other, or that nats-server rejects together. It
 // returns "" if there are none.
-func (g StreamGroup) conflict() string {
+func (g *StreamGroup) conflict() string {
 	workQueue := g.Config.Retention == RetentionWorkQueue
 	size, sizeKnown := g.FullSize()
 	ceiling, hasCeiling := g.sizeCeiling()
@@ -229,7 +229,7 @@ func (g StreamGroup) conflict() string {
 }
 
 // consumerConflict is like conflict for the settings of one consumer group of g.
-func (g StreamGroup) consumerConflict(c ConsumerGroup) string {
+func (g *StreamGroup) consumerConflict(c ConsumerGroup) string {
 	workQueue := g.Config.Retention == RetentionWorkQueue
 	replicas := cmp.Or(c.Config.Replicas, g.Replicas)
 	acksExplicitly := c.Config.AckPolicy == "" // Normalize stores the default as ""

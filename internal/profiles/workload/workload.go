@@ -33,6 +33,9 @@ type Workload struct {
 
 // StreamGroup is a number of streams with the same settings, over which its load is spread evenly. The
 // workload flags describe one group. Rates, keys and sizes other than Size are totals of the group.
+//
+// A plan calls the methods of a group and of its Server millions of times, so they have pointer receivers unless they
+// return a changed copy, or are passed as functions.
 type StreamGroup struct {
 	// Name identifies the group in reports. It is required if there are several.
 	Name     string     `yaml:"name,omitempty" json:"name,omitempty"`
@@ -302,19 +305,19 @@ func (w Workload) NotCovered() (names []string) {
 func (g StreamGroup) Replicated() bool { return g.Replicas > 1 }
 
 // Replicates reports whether consumers with the settings c have replicas, and thus Raft groups.
-func (g StreamGroup) Replicates(c ConsumerConfig) bool { return g.Replicated() && c.Replicas != 1 }
+func (g *StreamGroup) Replicates(c ConsumerConfig) bool { return g.Replicated() && c.Replicas != 1 }
 
 // Async reports whether the streams acknowledge a message before they write it.
-func (g StreamGroup) Async() bool { return g.Config.PersistMode == PersistAsync }
+func (g *StreamGroup) Async() bool { return g.Config.PersistMode == PersistAsync }
 
 // BatchSize returns the messages per publish.
-func (g StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
+func (g *StreamGroup) BatchSize() int64 { return int64(max(1, g.AtomicBatch)) }
 
 // PublishRate returns the publishes per second, each of which is a message or an atomic batch.
 func (g StreamGroup) PublishRate() float64 { return g.Rate / float64(g.BatchSize()) }
 
 // CountConsumers returns the number of consumers whose settings match.
-func (g StreamGroup) CountConsumers(match func(ConsumerConfig) bool) (n int) {
+func (g *StreamGroup) CountConsumers(match func(ConsumerConfig) bool) (n int) {
 	for _, c := range g.Consumers {
 		if match(c.Config) {
 			n += c.Count
@@ -399,22 +402,22 @@ func (g *StreamGroup) SetKind(kind string) {
 }
 
 // Encrypted reports whether the server encrypts its store.
-func (s Server) Encrypted() bool { return s.Cipher != "" && s.Cipher != CipherNone }
+func (s *Server) Encrypted() bool { return s.Cipher != "" && s.Cipher != CipherNone }
 
 // SyncAlways reports whether sync_interval is always.
-func (s Server) SyncAlways() bool { return s.SyncInterval == SyncAlways }
+func (s *Server) SyncAlways() bool { return s.SyncInterval == SyncAlways }
 
 // WaitsForFsync reports whether the acks of g wait for an fsync. An async stream ignores SyncAlways.
-func (s Server) WaitsForFsync(g StreamGroup) bool { return s.SyncAlways() && !g.Async() }
+func (s *Server) WaitsForFsync(g StreamGroup) bool { return s.SyncAlways() && !g.Async() }
 
 // GroupCommit reports whether concurrent messages of a stream of g share an fsync of its Raft log.
-func (s Server) GroupCommit(g StreamGroup) bool {
+func (s *Server) GroupCommit(g StreamGroup) bool {
 	return s.WaitsForFsync(g) && g.Replicated() && !s.FsyncPerMessage
 }
 
 // SyncsEachMessage reports whether a stream of g syncs every write to its store, rather than leaving
 // that to its Raft log or the periodic sync.
-func (s Server) SyncsEachMessage(g StreamGroup) bool { return s.WaitsForFsync(g) && !s.GroupCommit(g) }
+func (s *Server) SyncsEachMessage(g StreamGroup) bool { return s.WaitsForFsync(g) && !s.GroupCommit(g) }
 
 // AssetsWithFiles returns the number of streams and consumers of g that have files.
 func (g StreamGroup) AssetsWithFiles() int { return g.Count + g.DurableConsumers() }

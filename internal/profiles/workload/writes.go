@@ -110,19 +110,19 @@ func (l *writeLoad) addMaintenance(s Server, stores, appendRate float64) {
 // maxWriteback returns the most bytes per second that reach the disk from unsynced files that never hold more
 // than size bytes. Data that is deleted before its writeback never reaches the disk, so a higher rate can write less.
 // A volume must also serve the quieter hours, so the model uses the most that any rate writes.
-func (s Server) maxWriteback(size float64) float64 {
+func (s *Server) maxWriteback(size float64) float64 {
 	return size / min(WritebackAge, s.SyncInterval.Period()).Seconds()
 }
 
 // BlockThroughput returns the bytes per second that the streams of g write to their blocks on the disk.
-func (s Server) BlockThroughput(g StreamGroup) float64 {
+func (s *Server) BlockThroughput(g StreamGroup) float64 {
 	return s.appendThroughput(g) + s.trimThroughput(g) + s.RewriteThroughput(g)
 }
 
 // trimThroughput returns the bytes per second that the periodic sync writes to compact the oldest blocks of g
 // (fileStore.syncBlocks in filestore.go). It copies what is left of a block that is more than half deleted, which
 // is an eighth of a block per sync on average. Frequent syncs copy a half, a quarter and so on: one block per block.
-func (s Server) trimThroughput(g StreamGroup) float64 {
+func (s *Server) trimThroughput(g StreamGroup) float64 {
 	if !g.DeletesOldest() {
 		return 0
 	}
@@ -136,7 +136,7 @@ func (s Server) trimThroughput(g StreamGroup) float64 {
 }
 
 // appendThroughput returns the bytes per second of new messages that the streams of g write to the disk.
-func (s Server) appendThroughput(g StreamGroup) float64 {
+func (s *Server) appendThroughput(g StreamGroup) float64 {
 	size, known := g.FullSize()
 	newestBlocks := float64(g.Count) * float64(s.BlockSize(g))
 	written := g.ByteRate()
@@ -163,7 +163,7 @@ const compactedFraction = 0.75
 
 // RewriteThroughput returns the bytes per second of the blocks that the streams of g write again, to erase a
 // message, to drop replaced values or to compress them.
-func (s Server) RewriteThroughput(g StreamGroup) float64 {
+func (s *Server) RewriteThroughput(g StreamGroup) float64 {
 	record := float64(g.RecordSize())
 	block := float64(s.BlockSize(g))
 	rewritten := s.eraseThroughput(g)
@@ -180,7 +180,7 @@ func (s Server) RewriteThroughput(g StreamGroup) float64 {
 }
 
 // eraseThroughput returns the part of RewriteThroughput that erases cause.
-func (s Server) eraseThroughput(g StreamGroup) float64 {
+func (s *Server) eraseThroughput(g StreamGroup) float64 {
 	record := float64(g.RecordSize())
 	if s.ErasesInPlace && s.SyncsEachMessage(g) { // otherwise, a message is erased before its first write to the disk
 		return s.InPlaceEraseRate(g) * record
@@ -194,7 +194,7 @@ func (s Server) eraseThroughput(g StreamGroup) float64 {
 
 // syncedEraseRate returns the erases per second of g that overwrite their message and sync its block. An encrypted
 // store only removes the message (fileStore.removeMsg in filestore.go).
-func (s Server) syncedEraseRate(g StreamGroup) float64 {
+func (s *Server) syncedEraseRate(g StreamGroup) float64 {
 	if s.Encrypted() {
 		return 0
 	}
@@ -202,7 +202,7 @@ func (s Server) syncedEraseRate(g StreamGroup) float64 {
 }
 
 // OverwritingEraseRate returns the erases per second of g that rewrite a whole block.
-func (s Server) OverwritingEraseRate(g StreamGroup) float64 {
+func (s *Server) OverwritingEraseRate(g StreamGroup) float64 {
 	if s.ErasesInPlace {
 		return 0
 	}
@@ -210,18 +210,18 @@ func (s Server) OverwritingEraseRate(g StreamGroup) float64 {
 }
 
 // InPlaceEraseRate returns the erases per second of g that write only their message.
-func (s Server) InPlaceEraseRate(g StreamGroup) float64 {
+func (s *Server) InPlaceEraseRate(g StreamGroup) float64 {
 	return s.syncedEraseRate(g) - s.OverwritingEraseRate(g)
 }
 
 // ErasesFromFilledBlocks reports whether g erases messages that share their block with others. An erase follows
 // its publish, so it rewrites the newest block, which is half full on average.
-func (s Server) ErasesFromFilledBlocks(g StreamGroup) bool {
+func (s *Server) ErasesFromFilledBlocks(g StreamGroup) bool {
 	return s.OverwritingEraseRate(g) > 0 && g.drainedFraction() < 1
 }
 
 // removalRate returns the messages per second that acks or erases remove.
-func (g StreamGroup) removalRate() float64 {
+func (g *StreamGroup) removalRate() float64 {
 	if !g.Config.RemovesOnAck() {
 		return g.EraseRate
 	}
@@ -244,12 +244,12 @@ func (g StreamGroup) drainedFraction() float64 {
 }
 
 // emptiedBlockRate returns how often per second a removal empties the newest block of a stream of g.
-func (g StreamGroup) emptiedBlockRate() float64 {
+func (g *StreamGroup) emptiedBlockRate() float64 {
 	return min(g.removalRate(), g.drainedFraction()*g.Rate) / float64(g.BatchSize())
 }
 
 // DeliveryRate returns the messages per second that all consumers of g receive.
-func (g StreamGroup) DeliveryRate() float64 {
+func (g *StreamGroup) DeliveryRate() float64 {
 	rate := 0.0
 	for _, c := range g.Consumers {
 		rate += float64(c.Count) * g.deliveryRate(c)
@@ -258,7 +258,7 @@ func (g StreamGroup) DeliveryRate() float64 {
 }
 
 // ReadersPerMessage returns the mean number of consumers that receive a message of g, if all read new messages.
-func (g StreamGroup) ReadersPerMessage() float64 {
+func (g *StreamGroup) ReadersPerMessage() float64 {
 	readers := 0.0
 	for _, c := range g.Consumers {
 		readers += float64(c.Count) / float64(g.Count) * g.receivedFraction(c)
@@ -267,19 +267,19 @@ func (g StreamGroup) ReadersPerMessage() float64 {
 }
 
 // receivedFraction returns the fraction of the messages of its stream that one consumer of c receives.
-func (g StreamGroup) receivedFraction(c ConsumerGroup) float64 {
+func (g *StreamGroup) receivedFraction(c ConsumerGroup) float64 {
 	consumersPerStream := max(1, float64(c.Count)/float64(g.Count))
 	return min(1, c.EffectiveFanout()/consumersPerStream)
 }
 
 // deliveryRate returns the messages per second that one consumer of c receives.
-func (g StreamGroup) deliveryRate(c ConsumerGroup) float64 {
+func (g *StreamGroup) deliveryRate(c ConsumerGroup) float64 {
 	return g.receivedFraction(c) * cmp.Or(g.OldMessageRate(c), g.Rate/float64(g.Count))
 }
 
 // updateRates returns the updates per second to the stored state of one consumer of c, and the bursts per second
 // in which they arrive. The updates of a burst share their writes.
-func (g StreamGroup) updateRates(c ConsumerGroup) (updates, bursts float64) {
+func (g *StreamGroup) updateRates(c ConsumerGroup) (updates, bursts float64) {
 	const deliveryAndAck = 2
 	if c.Config.MemStorage {
 		return 0, 0
@@ -299,7 +299,7 @@ func (g StreamGroup) updateRates(c ConsumerGroup) (updates, bursts float64) {
 // skipRate returns how often per second one consumer of c records that it has skipped the messages of other
 // subjects. A replicated consumer does so at a heartbeat, if its stream has grown by two or more messages
 // (consumer.getNextMsg in consumer.go).
-func (g StreamGroup) skipRate(c ConsumerGroup) float64 {
+func (g *StreamGroup) skipRate(c ConsumerGroup) float64 {
 	if !g.Replicates(c.Config) {
 		return 0
 	}
@@ -321,7 +321,7 @@ func (g StreamGroup) StateWriteRate() float64 {
 }
 
 // stateWriteRate is StateWriteRate for one consumer group.
-func (g StreamGroup) stateWriteRate(c ConsumerGroup) float64 {
+func (g *StreamGroup) stateWriteRate(c ConsumerGroup) float64 {
 	_, bursts := g.updateRates(c)
 	return float64(c.Count) * min(bursts, MaxStateWriteRate)
 }

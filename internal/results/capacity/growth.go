@@ -1,7 +1,10 @@
 package capacity
 
 import (
+	"runtime"
 	"sort"
+
+	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/results"
 	"storebench/internal/text/units"
@@ -100,8 +103,18 @@ func (r Request) forecast(volume Supply) *Forecast {
 			f.RunsOut = &RunOut{month, a.Short[0].Resource, a.Short[0].Setting}
 		}
 	}
-	for month := range f.Months + 1 {
-		a := assessIn(month)
+	// A month of a workload with thousands of groups takes a tenth of a second.
+	assessments := make([]Assessment, f.Months+1)
+	var workers errgroup.Group
+	workers.SetLimit(runtime.GOMAXPROCS(0))
+	for month := range assessments {
+		workers.Go(func() error {
+			assessments[month] = assessIn(month)
+			return nil
+		})
+	}
+	_ = workers.Wait() // no worker fails
+	for month, a := range assessments {
 		rate := units.RoundSignificant(r.Workload.Whole().Rate()*f.FactorIn(month), 6)
 		f.ByMonth = append(f.ByMonth, Month{month, rate, a.Required.Amounts()})
 		f.Unknown = a.Unknown
