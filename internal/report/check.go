@@ -200,7 +200,7 @@ func (r checkBuilder) describePromise() string {
 
 // describeExpectation is the short form of describePromise, for the answer of a WARN.
 func (r checkBuilder) describeExpectation() string {
-	if r.describePromise() == "" {
+	if r.describePromise() == "" || r.ignoresSlowReplacement() {
 		return ""
 	}
 	promise := results.WarnPromise

@@ -523,6 +523,14 @@ func TestPrometheusMetricsAreDocumented(t *testing.T) {
 			written[s.Gauge.Name] = true
 		}
 	}
+	check := sampleFile(t, "check").Check
+	whatIf, err := report.OfWhatIf(check, capacity.Request{Workload: check.Volumes[0].Workload}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range whatIf.Metrics.Samples {
+		written[s.Gauge.Name] = true
+	}
 	if diff := cmp.Diff(documented, written); diff != "" {
 		t.Errorf("- documented, + written:\n%s", diff)
 	}
