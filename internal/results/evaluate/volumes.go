@@ -1,8 +1,8 @@
 package evaluate
 
 // In a run on several volumes, each is judged like a single one, by the capacity that it had while all of them were
-// saturated. Those rates cover the same time, so they add up. The worst decides. This file also compares those capacities with the ones that each volume had alone, which
-// explains a verdict but never changes it.
+// saturated. Those rates cover the same time, so they add up. The worst decides. This file also compares those capacities with
+// the ones that each volume had alone, which shows whether they share a limit.
 
 import (
 	"cmp"
