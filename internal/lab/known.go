@@ -24,6 +24,8 @@ const (
 	waitReason    = "The model has the wait behind the worst burst of writeback. Real pauses took up to half of it."
 	controlReason = "With two CPUs, acks take over 1 s on unthrottled volumes too."
 
+	replacementReason = "The model has the longest wait of a replacement. Real waits vary widely, and a short copy rarely meets that one."
+
 	worstPlacementReason = "The model has the most streams of each group that a server can get, and a margin. A real server has fewer."
 
 	twoSnapshotsReason = "Without a slow operation in the logs, two snapshots decide. " +
@@ -74,6 +76,11 @@ var knownWrongPredictions = []knownWrongPrediction{
 		falseFail, syncReason},
 	{"recheck", "27: btrfs, " + gp3Prefix + "150MB/s: 31 × stream, R1, 31 consumers, 208 msg/s of 256KiB", falseFail,
 		"The load uses 77% of the throughput, and its block writes and periodic sync are near their failure thresholds."},
+
+	{"replacements", "2: 64 MB/s: 30 × stream, 30 consumers, 4 msg/s of 256KiB, 900MB stored, encrypted", falseFail, replacementReason},
+	{"replacements", "6: 86 MB/s: 33 × stream, 33 consumers, 193 msg/s of 16KiB, 1305MB stored", falseFail, replacementReason},
+	{"replacements", "11: 45 MB/s: 12 × stream, 12 consumers, 9 msg/s of 128KiB, 689MB stored, encrypted, short queue, one pool",
+		falseFail, replacementReason},
 
 	{"cells", "7: btrfs, " + gp3Prefix + "175MB/s, no writeback throttling: 5 × stream, 5 consumers, 37 msg/s of 512KiB",
 		discarded, controlReason},
