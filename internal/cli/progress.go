@@ -55,9 +55,12 @@ type progressView struct {
 // progressState is what the progress line shows.
 type progressState struct {
 	step         string    // name of the running step, or a status message
-	start        time.Time // of the first round
+	estimatedAt  time.Time // when the estimate was made
 	estimatedEnd time.Time // of the run; zero while a status message is shown
-	live         activity.Reading
+	// percentBefore is what was shown at estimatedAt. The rest is spread over the time left, so that a later end slows the
+	// percentage down, but never lowers it.
+	percentBefore float64
+	live          activity.Reading
 }
 
 // newProgress starts a progress display with an initial message.
@@ -107,9 +110,8 @@ func (v *progressView) showNote(note string, isIncident bool) {
 func (v *progressView) setEstimate(p runner.Progress) progressState {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.state.start.IsZero() {
-		v.state.start = time.Now()
-	}
+	v.state.percentBefore = v.state.percent()
+	v.state.estimatedAt = time.Now()
 	if p.Done {
 		v.state.live = activity.Reading{}
 	}
@@ -129,7 +131,7 @@ func (v *progressView) setLive(reading activity.Reading) {
 func (v *progressView) setStatus(format string, args ...any) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.state = progressState{step: fmt.Sprintf(format, args...), start: v.state.start}
+	v.state = progressState{step: fmt.Sprintf(format, args...), percentBefore: v.state.percent()}
 }
 
 // printProgress prints a progress line if one is due. The first is due at once. The remaining lines are
@@ -205,14 +207,26 @@ func (v *progressView) end() {
 	progressShown.Store(false)
 }
 
+// percent returns how much of the run is done.
+func (s progressState) percent() float64 {
+	const most = 99 // until the run has ended
+	if s.estimatedEnd.IsZero() {
+		return s.percentBefore
+	}
+	done := float64(time.Since(s.estimatedAt)) / float64(max(time.Second, s.estimatedEnd.Sub(s.estimatedAt)))
+	return min(most, s.percentBefore+done*(100-s.percentBefore))
+}
+
 // estimate returns the start of a progress line in two lengths, such as " 60%  about 40s left: " and
 // "40s left: ".
 func (s progressState) estimate() (long, short string) {
-	left := max(time.Second, time.Until(s.estimatedEnd))
-	elapsed := time.Since(s.start)
-	percent := min(99, 100*float64(elapsed)/float64(elapsed+left))
-	short = fmt.Sprintf("%v left: ", left.Round(time.Second))
-	return fmt.Sprintf("%3.0f%%  about %s", percent, short), short
+	const overdueAfter = 2 * time.Second
+	left := time.Until(s.estimatedEnd)
+	if left < -overdueAfter {
+		return fmt.Sprintf("%3.0f%%  taking longer: ", s.percent()), "taking longer: "
+	}
+	short = fmt.Sprintf("%v left: ", max(time.Second, left).Round(time.Second))
+	return fmt.Sprintf("%3.0f%%  about %s", s.percent(), short), short
 }
 
 // line returns the most detailed progress line that fits in width columns. With less and less space:

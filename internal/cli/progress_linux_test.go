@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -93,7 +94,7 @@ func TestProgressLines(t *testing.T) {
 func TestProgressLineFits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		state := progressState{
-			step: "workload", start: time.Now().Add(-time.Minute), estimatedEnd: time.Now().Add(40 * time.Second),
+			step: "workload", estimatedAt: time.Now().Add(-time.Minute), estimatedEnd: time.Now().Add(40 * time.Second),
 			live: activity.Reading{Unit: activity.Messages, Rate: 1000, Mean: 2 * time.Millisecond, Max: time.Second},
 		}
 		for width, want := range map[int]string{
@@ -115,6 +116,25 @@ func TestProgressLineFits(t *testing.T) {
 		state.live = activity.Reading{Unit: activity.Messages}
 		if got := state.line(78); !strings.HasSuffix(got, "  0 msg/s") {
 			t.Errorf("during a stall: %q", got)
+		}
+	})
+}
+
+func TestPercentageNeverFalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &progressView{}
+		var shown []int
+		for _, remaining := range []time.Duration{40, 30, 60, 5, 100, 1} {
+			v.setEstimate(runner.Progress{Step: "workload", Remaining: remaining * time.Second})
+			shown = append(shown, int(v.state.percent()))
+			time.Sleep(4 * time.Second)
+			shown = append(shown, int(v.state.percent()))
+		}
+		if want := []int{0, 10, 10, 22, 22, 27, 27, 85, 85, 86, 86, 99}; !slices.Equal(shown, want) {
+			t.Errorf("got %v, want %v", shown, want)
+		}
+		if line, _ := v.state.estimate(); line != " 99%  taking longer: " {
+			t.Errorf("3 s after the estimated end: %q", line)
 		}
 	})
 }

@@ -90,6 +90,8 @@ type Prepared struct {
 	Run    results.Run
 	Steps  []runner.ProbeStep // the steps that will run
 	Runner runner.Runner
+
+	endsOnSuspicion bool // see suspicion.go
 }
 
 // Prepare builds the steps and the thresholds of a check, and touches no volume. Its errors are usage errors.
@@ -121,7 +123,9 @@ func Prepare(req Request) (*Prepared, error) {
 	if !p.Soak {
 		c.Runner.TimeLimit += slowVolumeTime
 	}
-	c.Runner.TimeLimit += runner.TimeAlone(c.Steps, len(req.Volumes))
+	if len(req.Volumes) > 1 {
+		c.Runner.TimeLimit += runner.TimeAlone(c.Steps, len(req.Volumes))
+	}
 	c.Runner.Notes = slices.Concat(c.Runner.Notes, clusterNotes(req.Runner, p.Workload.Server, c.Steps))
 	return c, nil
 }
@@ -404,12 +408,28 @@ func (c *Prepared) run(ctx context.Context, failFast bool) (*results.Check, erro
 	stoppedEarly := false
 	if failFast {
 		r.Failed = func(rec *runner.Result) (certain bool, suspect string) {
-			certain, suspect = evaluate.CertainFailure(c.result(rec))
+			check := c.result(rec)
+			certain, suspect = evaluate.CertainFailure(check)
 			stoppedEarly = certain
-			return certain, suspect
+			mustStartAgain := suspect == "" && c.endedOnSuspicion(check) && !evaluate.AwaitsSaturation(check)
+			return certain || mustStartAgain, suspect
 		}
 	}
-	r.Undecided = func(rec *runner.Result) []string { return evaluate.UndecidedSteps(c.result(rec)) }
+	r.Undecided = func(rec *runner.Result) []string {
+		check := c.result(rec)
+		if c.endedOnSuspicion(check) {
+			return nil
+		}
+		return evaluate.UndecidedSteps(check)
+	}
+	if len(r.Volumes) > 1 {
+		r.NextAlone = func(rec *runner.Result) (rounds []runner.AloneRound) {
+			for _, round := range evaluate.AloneRounds(c.result(rec)) {
+				rounds = append(rounds, runner.AloneRound(round))
+			}
+			return rounds
+		}
+	}
 	rec, err := runSteps(r, ctx, c.Steps)
 	if err != nil {
 		return nil, err

@@ -50,11 +50,11 @@ func (c *Prepared) ignoreCPUEstimate() {
 	}
 }
 
-// runWhole is like run. If the check is inconclusive because the formula has scaled it down needlessly, it runs again
+// runWhole is like runToVerdict. If the check is inconclusive because the formula has scaled it down needlessly, it runs again
 // with the whole workload, within the same time limit.
 func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Check, error) {
 	deadline := time.Now().Add(c.Runner.TimeLimit)
-	part, err := c.run(ctx, failFast)
+	part, err := c.runToVerdict(ctx, failFast)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Check,
 	c.Runner.TimeLimit = time.Until(deadline)
 	c.Runner.Notes = append(slices.Clip(c.Runner.Notes),
 		"the check ran twice: the first run had only a part of the workload, and showed that the CPUs suffice for all of it")
-	whole, err := c.run(ctx, failFast)
+	whole, err := c.runToVerdict(ctx, failFast)
 	if err != nil && ctx.Err() == nil { // the whole workload may need too much memory, for example
 		for _, run := range part.Volumes {
 			run.Notes = append(run.Notes, "a second run with the whole workload did not start: "+err.Error())

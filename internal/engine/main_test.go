@@ -132,6 +132,8 @@ type fakeVolume struct {
 	system           measure.SystemStats // of every round
 	// change, if set, may alter the values of a round.
 	change func(s runner.ProbeStep, values map[metrics.Metric]float64)
+	// looksSuspect ends the workload after 8 s, if that is allowed.
+	looksSuspect bool
 	// trialIncident, if set, ends each step of a plan's trials. trialError prevents them.
 	trialIncident results.IncidentKind
 	trialError    error
@@ -204,7 +206,12 @@ func (v fakeVolume) round(s runner.ProbeStep) measure.Round {
 	}
 	round := measure.NewRound(time.Now(), max(time.Second, s.Duration), v.system)
 	round.Step = s.Name
-	for _, m := range s.Probe.Info().Metrics {
+	measured := s.Probe.Info().Metrics
+	if p, isWorkload := s.Probe.(*probes.Workload); isWorkload && p.EndsOnSuspicion && v.looksSuspect {
+		round.Elapsed = 8
+		measured = (&probes.Workload{Emulation: p.Emulation}).Info().Metrics // without the failover
+	}
+	for _, m := range measured {
 		x, known := values[m]
 		if m.Is(metrics.Derived) {
 			continue

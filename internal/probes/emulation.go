@@ -33,6 +33,8 @@ type Emulation struct {
 	BesideLiveData bool
 	// CatchupVolumes is the number of volumes that run a catch-up together after their failover, or 0 for none.
 	CatchupVolumes int
+	// EndsOnSuspicion ends the steady load once the volume is likely to fail.
+	EndsOnSuspicion bool
 }
 
 // maxAssets limits the streams and consumers with files. So many take 40 s to create at 3,000 IOPS.
@@ -42,7 +44,7 @@ const maxAssets = 4000
 func (p Emulation) config() emulator.Config {
 	return emulator.Config{
 		Workload: p.Workload, Fraction: p.runningFraction(), Duration: p.Duration, SampleBytes: p.sampleBytes(),
-		BesideLiveData: p.BesideLiveData, CatchupVolumes: p.CatchupVolumes,
+		BesideLiveData: p.BesideLiveData, CatchupVolumes: p.CatchupVolumes, EndsOnSuspicion: p.EndsOnSuspicion,
 	}
 }
 

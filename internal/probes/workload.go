@@ -22,6 +22,9 @@ type Workload struct {
 	ThenFailover bool
 }
 
+// MaxBacklog is the backlog that ends the steady load.
+const MaxBacklog = emulator.MaxBacklog
+
 // failover returns the probe whose phases follow the steady load.
 func (p *Workload) failover() *Failover { return &Failover{p.Emulation} }
 
@@ -118,7 +121,7 @@ func (p *Workload) Run(ctx context.Context, env *Env) (_ measure.Rounds, err err
 	return rounds, joinErrors(err, e.Close(ctx))
 }
 
-// measureSteadyLoad starts the load of e, and returns its rounds. keptUp is false if a backlog ended it early.
+// measureSteadyLoad starts the load of e, and returns its rounds. keptUp is false if it ended early.
 func (p *Workload) measureSteadyLoad(ctx context.Context, env *Env, e *emulator.Emulator) (_ measure.Rounds, keptUp bool, _ error) {
 	blockLoads, err := p.prepareRandomReads(ctx, env, e)
 	if err != nil {

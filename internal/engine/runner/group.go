@@ -30,6 +30,8 @@ type group struct {
 	*session
 	members []*member
 	inbox   chan memberMessage
+	// running are the members that take part in the current round, or in the opening.
+	running []*member
 	// err is the first error of a member that has no recording, such as one that refused its volume.
 	err error
 }
@@ -46,6 +48,9 @@ type member struct {
 	ended   bool
 	// patience is the number of heartbeats that may still pass without a message.
 	patience int
+	// lateBeats is the number of heartbeats for which the others have been waiting for it.
+	lateBeats    int
+	reportedLate bool
 }
 
 // memberMessage is a message from a member. closed reports that there will be no more.
@@ -61,6 +66,9 @@ var errMemberHalted = errors.New("the run has ended on one of its volumes")
 func newGroup(config Runner, steps []ProbeStep) *group {
 	g := &group{session: newSession(config, steps), inbox: make(chan memberMessage)}
 	g.execute = g.runEverywhere
+	if g.NextAlone != nil {
+		g.timeAlone = TimeAlone(steps, 1)
+	}
 	return g
 }
 
@@ -69,8 +77,12 @@ func (g *group) run(ctx context.Context) (*Result, error) {
 	done := make(chan struct{})
 	defer close(done)
 	g.startAll(ctx, done)
+	g.running = g.members
 	g.await(ctx, isBusy)
 	if g.err == nil {
+		for _, m := range g.members {
+			g.crowding = max(g.crowding, float64(m.recording.Colocation.OnMachine())/max(1, m.recording.Host.UsableCPUs()))
+		}
 		g.deadline = time.Now().Add(g.TimeLimit) // preconditioning does not count
 		g.schedule(ctx)
 	}
@@ -94,40 +106,21 @@ func isRunning(m *member) bool { return !m.ended }
 // name returns the name of the member's volume.
 func (m *member) name() string { return cmp.Or(m.Name, m.recording.Volume.Path, m.Dir) }
 
-// runEverywhere runs a round of s on all volumes at once. Once every capacity has had its first round, each volume
-// repeats those alone. The members record their own failures.
+// runEverywhere runs a round of s on all volumes at once. The rounds on single volumes follow once every capacity has had its
+// first round. The members record their own failures.
 func (g *group) runEverywhere(ctx context.Context, s *step) error {
 	g.runOn(ctx, g.members, roundRequest{Step: s.Name, Number: s.roundsStarted})
 	isPending := func(other *step) bool { return other.Saturates && other.roundsStarted == 0 && !other.stopped }
-	if !s.runsAlone(len(g.members)) || s.roundsStarted > 1 || slices.ContainsFunc(g.steps, isPending) {
-		return nil
-	}
-	for _, capacity := range g.steps {
-		for _, m := range g.members {
-			if capacity.Saturates && !capacity.stopped && g.halted == nil && ctx.Err() == nil {
-				g.runOn(ctx, []*member{m}, roundRequest{Step: capacity.Name, Number: 1, Alone: true})
-			}
-		}
+	if s.Saturates && s.roundsStarted == 1 && !slices.ContainsFunc(g.steps, isPending) {
+		g.runAloneRounds(ctx)
 	}
 	return nil
-}
-
-// runsAlone reports whether s also runs on each of a number of volumes alone.
-func (s ProbeStep) runsAlone(volumes int) bool { return s.Saturates && volumes > 1 }
-
-// TimeAlone returns the time that a run on a number of volumes adds to the PlannedTime of its steps.
-func TimeAlone(steps []ProbeStep, volumes int) (total time.Duration) {
-	for _, s := range steps {
-		if s.runsAlone(volumes) {
-			total += time.Duration(volumes) * s.roundTime(1)
-		}
-	}
-	return total
 }
 
 // runOn runs a round on some of the members, and waits for its end.
 func (g *group) runOn(ctx context.Context, members []*member, round roundRequest) {
 	round.TimeLeft = time.Until(g.deadline)
+	g.running = members
 	for _, m := range members {
 		m.busy = !m.ended
 		m.process.Send(memberRequest{Round: &round})
@@ -153,6 +146,7 @@ func (g *group) await(ctx context.Context, pending func(*member) bool) {
 			g.handle(message)
 		case <-heartbeats.C:
 			g.heartbeat()
+			g.reportLate()
 		case <-interrupted:
 			interrupted = nil
 			g.releaseAll()
@@ -172,6 +166,28 @@ func (g *group) heartbeat() {
 		if m.patience < 0 && !m.ended {
 			g.lose(m, fmt.Errorf("it sent nothing for %v", memberTimeout))
 		}
+	}
+}
+
+// reportLate names the members for which the others have been waiting for some seconds, each only once.
+func (g *group) reportLate() {
+	const lateAfter = int(5 * time.Second / heartbeatInterval)
+	isOnItsWay := func(m *member) bool { return m.busy && !m.arrived }
+	othersWait := slices.ContainsFunc(g.running, func(m *member) bool { return !isOnItsWay(m) && !m.ended })
+	var late []string
+	for _, m := range g.running {
+		if !othersWait || !isOnItsWay(m) {
+			m.lateBeats = 0
+			continue
+		}
+		m.lateBeats++
+		if m.lateBeats >= lateAfter && !m.reportedLate {
+			m.reportedLate = true
+			late = append(late, m.name())
+		}
+	}
+	if late != nil {
+		g.progress(Progress{Note: "the other volumes are waiting for " + strings.Join(late, ", ")})
 	}
 }
 

@@ -45,10 +45,11 @@ func requireNothingLeft(t *testing.T, r Runner) {
 	}
 }
 
-// Every volume gets every round, and its own rounds alone.
+// Every volume gets every round, and the rounds alone that were asked for.
 func TestGroupRunsEveryRoundEverywhere(t *testing.T) {
 	r := groupRunner(t)
 	iops := ProbeStep{Name: "iops", Probe: &probes.WriteIOPS{}, Rounds: 3, Duration: 20 * time.Millisecond, Saturates: true}
+	r.NextAlone = func(*Result) []AloneRound { return []AloneRound{{"iops", 1}} }
 	rec, err := r.Run(t.Context(), append(smallSteps(), iops))
 	must(t, err)
 	if len(rec.Members) != 3 || len(rec.Incidents)+len(rec.Rounds) > 0 {
@@ -58,7 +59,7 @@ func TestGroupRunsEveryRoundEverywhere(t *testing.T) {
 		syncs := len(v.Rounds.Readings(metrics.DirSync))
 		together := len(v.Rounds.Readings(metrics.WriteIOPS))
 		alone := len(v.Alone.Readings(metrics.WriteIOPS))
-		if v.Name != r.Volumes[i].Dir || syncs != 2 || together != 3 || alone != 1 || len(v.Incidents) > 0 {
+		if v.Name != r.Volumes[i].Dir || syncs != 2 || together != 3 || alone != i%2 || len(v.Incidents) > 0 {
 			t.Errorf("%s: %d rounds of syncs, %d of IOPS and %d alone; incidents %+v", v.Name, syncs, together, alone, v.Incidents)
 		}
 		if want := (results.Colocation{SameMachine: 2, SameKernel: 2, SameFileSystem: 2, Queue: 1}); v.Colocation != want {
@@ -115,5 +116,25 @@ func TestOtherHostsNeedTheSameProgram(t *testing.T) {
 		case want != "" && (err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "nats-1:/data")):
 			t.Errorf("%s: got %v, want %q", script, err, want)
 		}
+	}
+}
+
+func TestGroupNamesTheVolumeThatOthersWaitFor(t *testing.T) {
+	var notes []string
+	g := newGroup(Runner{Observe: func(p Progress) { notes = append(notes, p.Note) }}, nil)
+	waiting := &member{Location: Location{Name: "nats-0:/data"}, busy: true}
+	g.running = []*member{waiting, {Location: Location{Name: "nats-1:/data"}, busy: true}}
+	for range 20 {
+		g.reportLate()
+	}
+	if notes != nil {
+		t.Errorf("nobody waits, but got %q", notes)
+	}
+	waiting.arrived = true
+	for range 20 {
+		g.reportLate()
+	}
+	if len(notes) != 1 || !strings.HasSuffix(notes[0], "waiting for nats-1:/data") {
+		t.Errorf("got %q", notes)
 	}
 }

@@ -269,7 +269,7 @@ func (r *session) follow(ctx context.Context) {
 		if round == nil {
 			return
 		}
-		s := r.steps[slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == round.Step })]
+		s := r.stepNamed(round.Step)
 		s.roundsStarted = round.Number - 1
 		r.deadline = time.Now().Add(round.TimeLeft)
 		r.leader.alone = round.Alone

@@ -74,6 +74,9 @@ type Runner struct {
 	// Undecided, if set, is called after the planned rounds, and returns the steps that need another round.
 	// That repeats until it returns no step or time runs out.
 	Undecided func(*Result) (steps []string)
+	// NextAlone, if set, is called once every step that Saturates has had a round on all Volumes. It returns the rounds that
+	// are still needed on one of them alone. That repeats after each of those.
+	NextAlone func(*Result) []AloneRound
 	// Observe receives progress events; it may be nil.
 	Observe func(Progress)
 	// ObserveLive receives the rate and latency of the running round about every second. It may be nil. It must not
@@ -148,6 +151,10 @@ type session struct {
 	targets []*target // the primary, and then the memory directory if a step runs a cluster
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
+	// timeAlone is the time of the rounds on single volumes that are expected, or have begun.
+	timeAlone time.Duration
+	// crowding is the most volumes per CPU on any machine of the run, or 0 for a single volume.
+	crowding float64
 	// memoryEstimate describes the steps as requested, before they were fitted to the machine.
 	memoryEstimate memoryEstimate
 	// abortedDirs are the directories of the rounds that did not end normally. Later rounds remove them.
@@ -266,17 +273,17 @@ func (r *session) progress(p Progress) {
 // including the round that p starts. A soak repeats its rounds until only FinalTime is left.
 func (r *session) timeLeft(p Progress) time.Duration {
 	untilDeadline := max(0, time.Until(r.deadline))
-	var planned time.Duration
+	planned := r.timeAlone
 	for _, s := range r.steps {
 		if s.stopped || r.Soak && !s.Final {
 			continue
 		}
 		startsRound := s.Name == p.Step && p.Round > 0 && !p.Done
 		if startsRound {
-			planned += s.expectedTime(s.roundsStarted)
+			planned += s.expectedTime(s.roundsStarted, r.crowding)
 		}
 		for round := s.roundsStarted + 1; round <= s.Rounds; round++ {
-			planned += s.expectedTime(round)
+			planned += s.expectedTime(round, r.crowding)
 		}
 	}
 	if r.Soak {

@@ -49,8 +49,8 @@ func (r *session) runSets(ctx context.Context) {
 			if !s.isDue(set, plannedSets) || s.stopped || r.halted != nil {
 				continue
 			}
-			// A saturation follows the workload without a pause. It also explains a failure of the workload.
-			if !s.Saturates && r.confirmFailure(ctx) {
+			followsWorkload := s.Saturates && !slices.ContainsFunc(order, hasSaturated) // without a pause
+			if !followsWorkload && r.confirmFailure(ctx) {
 				return
 			}
 			if s.roundsStarted >= s.Rounds && !r.Soak { // confirmFailure has run this step's remaining rounds
@@ -68,6 +68,8 @@ func (r *session) runSets(ctx context.Context) {
 		rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
 }
+
+func hasSaturated(s *step) bool { return s.Saturates && s.roundsStarted > 0 }
 
 // finalStepsDue reports whether the Final steps should follow a round of last: it ran the workload, if any step
 // still does, and another set may not end before FinalTime.

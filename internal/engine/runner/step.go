@@ -2,6 +2,7 @@ package runner
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"storebench/internal/probes"
@@ -24,8 +25,7 @@ type ProbeStep struct {
 	// workload, when that has spent the volume's burst credit.
 	Final bool
 	// Saturates marks a step that measures a capacity. Each of its rounds is longer than the one before, and so narrows
-	// the measure.SustainedRate. A run on several volumes also runs it on each of them alone, to find out whether they
-	// share a limit.
+	// the measure.SustainedRate. A run on several volumes also runs it on some of them alone; see Runner.NextAlone.
 	Saturates bool
 }
 
@@ -114,15 +114,20 @@ func newSteps(steps []ProbeStep) (all []*step) {
 }
 
 // expectedTime returns how long a round, counted from 1, will take: as measured if all rounds are alike, or else as
-// planned.
-func (s *step) expectedTime(round int) time.Duration {
+// planned. The setup of a round takes crowding times as long as on a machine of its own.
+func (s *step) expectedTime(round int, crowding float64) time.Duration {
 	if s.maxRoundTime > 0 && !s.Saturates {
 		return s.maxRoundTime
 	}
-	return s.roundTime(round)
+	return time.Duration(max(1, crowding)*float64(roundOverhead+s.Setup)) + s.measuringTime(round)
 }
 
 func (s *step) runsCluster() bool { return s.Probe.Info().RunsCluster() }
+
+// stepNamed returns the step with a name, which must exist.
+func (r *session) stepNamed(name string) *step {
+	return r.steps[slices.IndexFunc(r.steps, func(s *step) bool { return s.Name == name })]
+}
 
 // canary returns the step that runs alongside the rounds of all others, or nil.
 func (r *session) canary() *step {

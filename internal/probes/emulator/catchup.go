@@ -25,7 +25,7 @@ const (
 	maxCatchupLoads = 3
 	CatchupTime     = 2 * time.Second
 	// CatchupTimeout limits a catch-up. A sample has only the blocks that the volume wrote within maxSampleFillTime.
-	CatchupTimeout = 3*maxSampleFillTime + maxBacklog
+	CatchupTimeout = 3*maxSampleFillTime + MaxBacklog
 	// catchupMessageSize is large, so that the sample is quick to fill. The reads do not depend on it.
 	catchupMessageSize = 16 << 10
 )

@@ -27,8 +27,9 @@ type ioCounts struct {
 	timedFsyncs float64
 
 	// Counted by the device, for all programs.
-	deviceWrites float64
-	deviceBytes  float64 // written
+	deviceWrites      float64
+	deviceBytes       float64 // written
+	deviceBusySeconds float64
 
 	// Counted by the kernel, for this process.
 	dirtiedBytes float64 // without those that were deleted before their writeback
@@ -84,15 +85,17 @@ func (m *demandMeter) sample(now time.Time) {
 	dirtied := float64(process.Dirtied-m.processBefore.Dirtied) - timedFsyncs*timedFsyncBytes
 	canceled := float64(process.Canceled - m.processBefore.Canceled)
 	counts := ioCounts{
-		seconds:      now.Sub(m.round.start).Seconds(),
-		deviceWrites: previous.deviceWrites,
-		deviceBytes:  previous.deviceBytes,
-		dirtiedBytes: dirtied - canceled,
-		timedFsyncs:  timedFsyncs,
-		readBytes:    float64(process.Read - m.processBefore.Read),
-		fsyncs:       float64(m.round.syncFsyncs.Load()),
+		seconds:           now.Sub(m.round.start).Seconds(),
+		deviceWrites:      previous.deviceWrites,
+		deviceBytes:       previous.deviceBytes,
+		deviceBusySeconds: previous.deviceBusySeconds,
+		dirtiedBytes:      dirtied - canceled,
+		timedFsyncs:       timedFsyncs,
+		readBytes:         float64(process.Read - m.processBefore.Read),
+		fsyncs:            float64(m.round.syncFsyncs.Load()),
 	}
 	if lap, _ := m.device.Lap(); lap.Device != nil {
+		counts.deviceBusySeconds += lap.Device.Busy * (counts.seconds - previous.seconds)
 		newFsyncs := counts.timedFsyncs - previous.timedFsyncs
 		counts.deviceWrites += float64(lap.Device.Writes) - newFsyncs*m.round.fsyncs.deviceWrites
 		counts.deviceBytes += float64(lap.Device.WrittenBytes) - newFsyncs*m.round.fsyncs.deviceBytes

@@ -85,7 +85,7 @@ func TestDemandOfStreamBlockedByGets(t *testing.T) {
 	w := workloadtest.OneGroup(func(g *group, _ *server) { g.GetRate = 100 })
 	g := &emulatedGroup{StreamGroup: w.Streams[0]}
 	round := &workloadRound{
-		Emulator: &Emulator{workload: w}, fraction: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {maxBacklog.Seconds()}},
+		Emulator: &Emulator{workload: w}, fraction: 1, backlogs: map[*emulatedGroup]backlogSamples{g: {MaxBacklog.Seconds()}},
 	}
 	meter := &demandMeter{
 		round: round, interval: time.Second, samples: []ioCounts{{}, {seconds: 5, messages: 50, dirtiedBytes: 6e6}},

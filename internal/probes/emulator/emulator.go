@@ -40,6 +40,8 @@ type Config struct {
 	BesideLiveData bool
 	// CatchupVolumes is the number of volumes that run a catch-up together, or 0 to prepare none.
 	CatchupVolumes int
+	// EndsOnSuspicion ends a round once the volume is likely to fail.
+	EndsOnSuspicion bool
 }
 
 // Emulator runs a Config. A message takes this path through it:

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxBacklog is the backlog that ends a round early, because clients time out after this long.
-	maxBacklog = 5 * time.Second
+	// MaxBacklog is the backlog that ends a round early, because clients time out after this long.
+	MaxBacklog = 5 * time.Second
 	// minBacklogWindow is the shortest time at the end of a round in which the backlog must drain.
 	minBacklogWindow = 4 * time.Second
 	// sampleInterval is the time between two samples of the backlog.
@@ -25,10 +25,11 @@ const (
 // workloadRound is a running round of the workload probe.
 type workloadRound struct {
 	*Emulator
-	fraction float64       // of the workload that runs; see Config.Fraction
-	duration time.Duration // including the warm-up
-	fsyncs   *FsyncTimer
-	backlogs map[*emulatedGroup]backlogSamples
+	fraction  float64       // of the workload that runs; see Config.Fraction
+	duration  time.Duration // including the warm-up
+	fsyncs    *FsyncTimer
+	backlogs  map[*emulatedGroup]backlogSamples
+	suspicion suspicion
 
 	syncLatency   *sharedRecorder // of the streams' periodic syncs
 	syncFsyncs    atomic.Int64    // periodic syncs, of streams and Raft logs, that had new data to write
@@ -85,8 +86,8 @@ func (e *Emulator) RunRound(
 }
 
 // watchBacklog samples the backlog and the demand until the round ends. The round ends when its duration is
-// over and the busiest stream has been synced, or when a backlog reaches maxBacklog, which is a result and
-// not an error. It returns blocking.ErrAborted if the sync is still not done after blocking.SyncGrace.
+// over and the busiest stream has been synced, or when a backlog reaches MaxBacklog, which is a result and
+// not an error. With Config.EndsOnSuspicion, a likely failure ends it too. It returns blocking.ErrAborted if the sync is still not done after blocking.SyncGrace.
 func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) error {
 	w.backlogs = map[*emulatedGroup]backlogSamples{}
 	tick := time.NewTicker(sampleInterval)
@@ -104,7 +105,7 @@ func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) er
 		overloaded := w.sampleBacklogs(now)
 		meter.sampleIfDue(now)
 		switch {
-		case overloaded:
+		case overloaded, w.config.EndsOnSuspicion && w.suspicion.holds(meter.lastSample()):
 			return nil
 		case elapsed >= w.duration && w.busiestSynced.Load():
 			return nil
@@ -114,16 +115,17 @@ func (w *workloadRound) watchBacklog(ctx context.Context, meter *demandMeter) er
 	}
 }
 
-// sampleBacklogs records the backlog of each active group, and reports whether any has reached maxBacklog.
+// sampleBacklogs records the backlog of each active group, and reports whether any has reached MaxBacklog.
 func (w *workloadRound) sampleBacklogs(now time.Time) (overloaded bool) {
 	samplesDue := int(now.Sub(w.start) / sampleInterval)
 	for _, g := range w.activeGroups() {
 		backlog := g.backlog(now)
+		w.suspicion.observe(now.Sub(g.oldestUnstored()))
 		// A ticker drops ticks while its receiver is late, so more than one sample may be due.
 		for len(w.backlogs[g]) < samplesDue {
 			w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
 		}
-		if backlog >= maxBacklog {
+		if backlog >= MaxBacklog {
 			// The backlog that ends the round must be the last sample, even if none was due.
 			w.backlogs[g] = append(w.backlogs[g], backlog.Seconds())
 			overloaded = true
@@ -172,18 +174,18 @@ func (w *workloadRound) groupMeasurements(g *emulatedGroup, end time.Time) []mea
 // The operations are the messages or the gets of a group: rate is their number per second, and oldestDue
 // returns the due time of the oldest unfinished one.
 //
-// It gives up once an operation has waited for maxBacklog. That operation then counts as censored, and the
+// It gives up once an operation has waited for MaxBacklog. That operation then counts as censored, and the
 // operations behind it as unsent.
 func (w *workloadRound) awaitLatencies(
 	recorder *sharedRecorder, rate float64, oldestDue func() time.Time, end time.Time,
 ) *measure.Distribution {
 	due := oldestDue()
-	for due.Before(end) && time.Since(due) < maxBacklog && w.Err() == nil {
+	for due.Before(end) && time.Since(due) < MaxBacklog && w.Err() == nil {
 		time.Sleep(time.Millisecond)
 		due = oldestDue()
 	}
 	latencies := recorder.distribution()
-	if time.Since(due) >= maxBacklog {
+	if time.Since(due) >= MaxBacklog {
 		const censored = 1
 		latencies.Censor(time.Since(w.start).Seconds(), time.Since(due).Seconds(), censored)
 		scheduled := int64(rate * end.Sub(w.start).Seconds())
@@ -201,7 +203,7 @@ func (b backlogSamples) final() float64 {
 	if len(b) == 0 {
 		return 0
 	}
-	if last := b[len(b)-1]; last >= maxBacklog.Seconds() {
+	if last := b[len(b)-1]; last >= MaxBacklog.Seconds() {
 		return last
 	}
 	// The window is the last quarter of the round. In a short round it grows to minBacklogWindow, but not

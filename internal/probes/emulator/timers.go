@@ -43,7 +43,7 @@ func (w *workloadRound) startTimers(ctx context.Context) {
 }
 
 // burstTime limits the burst of writeback. It is long enough for the pause that makes clients time out.
-const burstTime = maxBacklog
+const burstTime = MaxBacklog
 
 // burstDelay returns the time from the start of the round until its burst of writeback. That follows the burst of
 // misses even in a short round, because the two rarely coincide.

@@ -12,8 +12,13 @@ import (
 
 // CertainFailure reports whether a run in progress has a failure that its remaining rounds cannot reverse. If
 // all failures are still reversible, suspect is the name of the first step with such a failure, or "" if none
-// has one.
+// has one. Any failure but a lack of IOPS waits for the saturations, which explain it.
 func CertainFailure(check *results.Check) (certain bool, suspect string) {
+	if AwaitsSaturation(check) {
+		lacksIOPS := func(f Finding) bool { return f.Metric() == metrics.IOPSUtilization }
+		// Several volumes must also show whether they share their limit.
+		return len(check.Volumes) == 1 && slices.ContainsFunc(Run(check.Volumes[0]).With(Failed), lacksIOPS), ""
+	}
 	for _, one := range check.Volumes {
 		for _, f := range Run(one).With(Failed) {
 			if irreversible(one, f) {
@@ -25,6 +30,19 @@ func CertainFailure(check *results.Check) (certain bool, suspect string) {
 		}
 	}
 	return false, suspect
+}
+
+// AwaitsSaturation reports whether a run in progress has run its workload, and has yet to measure a rate.
+func AwaitsSaturation(check *results.Check) bool {
+	return slices.ContainsFunc(check.Volumes, func(run *results.Run) bool {
+		isPending := func(metric metrics.Metric) bool {
+			step := run.StepOf(metric)
+			hasEnded := slices.ContainsFunc(run.Incidents, func(in results.Incident) bool { return in.Step == step.Name })
+			return step.Name != "" && !step.Skipped && !hasEnded && roundsMeasured(run, step) == 0
+		}
+		ranWorkload := roundsMeasured(run, run.WorkloadStep()) > 0
+		return ranWorkload && (isPending(metrics.WriteIOPS) || isPending(metrics.WriteThroughput))
+	})
 }
 
 // irreversible reports whether a failure would stand after the remaining rounds.

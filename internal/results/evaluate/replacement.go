@@ -46,7 +46,7 @@ func WholeBackendFactor(run *results.Run, c Capacity) float64 {
 		factor = loadOfAllServers(run, c.Metric)
 	}
 	together := CapacityOf(&run.Recording, c.Metric)
-	alone := capacityOf(c.Metric, run.Alone.Readings(c.Metric))
+	alone := capacityOf(c.Metric, aloneReadings(run, c.Metric))
 	isShared := alone.measured() && together.Value < sharedFraction*alone.Value
 	if !isShared || c.LimitedByType {
 		return factor
@@ -165,7 +165,7 @@ func replacementTimeEvidence(run *results.Run, f Finding) string {
 func MemoryNeedOf(run *results.Run, throughput float64) workload.MemoryNeed {
 	rateOf := func(metric metrics.Metric) float64 {
 		highest := throughput
-		for _, r := range slices.Concat(run.Rounds.Readings(metric), run.Alone.Readings(metric)) {
+		for _, r := range slices.Concat(run.Rounds.Readings(metric), aloneReadings(run, metric)) {
 			highest = max(highest, r.HighestRate())
 		}
 		return highest

@@ -201,6 +201,6 @@ func volumeCapacity(run *results.Run, metric metrics.Metric) (c VolumeCapacity, 
 func withRoundsAlone(run *results.Run) *results.Run {
 	alone := *run
 	alone.Colocation = results.Colocation{}
-	alone.Rounds = run.Alone
+	alone.Rounds = roundsAlone(run)
 	return &alone
 }

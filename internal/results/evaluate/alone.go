@@ -1,0 +1,92 @@
+package evaluate
+
+// This file decides which of several volumes must also be saturated alone. The slowest one usually tells whether they share a
+// limit, and then stands for the others.
+
+import (
+	"cmp"
+	"slices"
+
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/results"
+	"storebench/internal/results/measure"
+)
+
+// AloneRound is a round of a step on one volume of a check, while the others are idle.
+type AloneRound struct {
+	Step   string
+	Volume int // the index in Check.Volumes
+}
+
+// AloneRounds returns the rounds that a check in progress is known to need. Their results may call for more.
+func AloneRounds(check *results.Check) (rounds []AloneRound) {
+	for _, metric := range []metrics.Metric{metrics.WriteIOPS, metrics.WriteThroughput} {
+		together := func(run *results.Run) Capacity { return capacityOf(metric, run.Rounds.Readings(metric)) }
+		slowestFirst := slices.SortedStableFunc(slices.Values(check.Volumes), func(a, b *results.Run) int {
+			return cmp.Compare(together(a).Value, together(b).Value)
+		})
+		slowest := slowestFirst[0]
+		// Rates that the CPUs have limited cannot show a shared limit, so only a shortage is worth a round.
+		isExact := func(run *results.Run) bool { return !together(run).AtLeast }
+		if !together(slowest).measured() || !slices.ContainsFunc(check.Volumes, isExact) && !mayBeShort(check) {
+			continue
+		}
+		needed := slowestFirst[:1]
+		if len(slowest.Alone.Readings(metric)) > 0 && !standsForAll(slowestFirst, metric) {
+			needed = slowestFirst
+		}
+		for _, run := range needed {
+			if len(run.Alone.Readings(metric)) == 0 {
+				rounds = append(rounds, AloneRound{run.StepOf(metric).Name, slices.Index(check.Volumes, run)})
+			}
+		}
+	}
+	return rounds
+}
+
+// mayBeShort reports whether a volume of a check has not passed a threshold on its rates.
+func mayBeShort(check *results.Check) bool {
+	return slices.ContainsFunc(Volumes(check), func(v Judged) bool {
+		return slices.ContainsFunc(v.Verdict.Problems(), Finding.AboutShortage)
+	})
+}
+
+// standsForAll reports whether the rate that the first volume had alone shows all that those of the others could.
+func standsForAll(slowestFirst []*results.Run, metric metrics.Metric) bool {
+	var total, fastest float64
+	for _, run := range slowestFirst {
+		fastest = capacityOf(metric, run.Rounds.Readings(metric)).Value
+		total += fastest
+	}
+	together := capacityOf(metric, slowestFirst[0].Rounds.Readings(metric))
+	alone := capacityOf(metric, slowestFirst[0].Alone.Readings(metric))
+
+	hadWholePool := sharedFraction*total < alone.Value
+	keptItsRate := together.Value >= sharedFraction*alone.Value
+	areAlike := together.Value >= sharedFraction*fastest
+	// If the CPUs limited even the slowest volume, no other round could show a limit.
+	showsNoLimit := together.AtLeast && alone.AtLeast
+	return hadWholePool || keptItsRate && areAlike || showsNoLimit
+}
+
+// aloneReadings returns the rates of a volume while the others were idle. If it had no such round, they are those of the
+// volume that stands for it, or else its rates together if those are a lower bound.
+func aloneReadings(run *results.Run, metric metrics.Metric) measure.Readings {
+	for _, one := range slices.Concat([]*results.Run{run}, run.Whole().Volumes) {
+		if readings := one.Alone.Readings(metric); len(readings) > 0 {
+			return readings
+		}
+	}
+	if together := run.Rounds.Readings(metric); capacityOf(metric, together).AtLeast {
+		return together
+	}
+	return nil
+}
+
+// roundsAlone returns the rounds of the aloneReadings of every rate.
+func roundsAlone(run *results.Run) measure.Rounds {
+	return slices.Concat(
+		aloneReadings(run, metrics.WriteIOPS).Rounds(),
+		aloneReadings(run, metrics.WriteThroughput).Rounds(),
+		aloneReadings(run, metrics.ReadThroughput).Rounds())
+}
