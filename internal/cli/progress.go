@@ -57,6 +57,8 @@ type progressState struct {
 	step         string    // name of the running step, or a status message
 	estimatedAt  time.Time // when the estimate was made
 	estimatedEnd time.Time // of the run; zero while a status message is shown
+	// afterRound is the time of the rounds that follow the running one. It does not shrink if that round overruns.
+	afterRound time.Duration
 	// percentBefore is what was shown at estimatedAt. The rest is spread over the time left, so that a later end slows the
 	// percentage down, but never lowers it.
 	percentBefore float64
@@ -117,6 +119,10 @@ func (v *progressView) setEstimate(p runner.Progress) progressState {
 	}
 	v.state.step = p.Step
 	v.state.estimatedEnd = time.Now().Add(p.Remaining)
+	v.state.afterRound = 0
+	if p.RoundTime > 0 {
+		v.state.afterRound = max(0, p.Remaining-p.RoundTime)
+	}
 	return v.state
 }
 
@@ -213,7 +219,8 @@ func (s progressState) percent() float64 {
 	if s.estimatedEnd.IsZero() {
 		return s.percentBefore
 	}
-	done := float64(time.Since(s.estimatedAt)) / float64(max(time.Second, s.estimatedEnd.Sub(s.estimatedAt)))
+	estimated := s.estimatedEnd.Sub(s.estimatedAt)
+	done := float64(min(time.Since(s.estimatedAt), estimated-s.afterRound)) / float64(max(time.Second, estimated))
 	return min(most, s.percentBefore+done*(100-s.percentBefore))
 }
 
@@ -222,11 +229,12 @@ func (s progressState) percent() float64 {
 func (s progressState) estimate() (long, short string) {
 	const overdueAfter = 2 * time.Second
 	left := time.Until(s.estimatedEnd)
-	if left < -overdueAfter {
-		return fmt.Sprintf("%3.0f%%  taking longer: ", s.percent()), "taking longer: "
+	qualifier := "about"
+	if left < s.afterRound-overdueAfter {
+		qualifier = "over"
 	}
-	short = fmt.Sprintf("%v left: ", max(time.Second, left).Round(time.Second))
-	return fmt.Sprintf("%3.0f%%  about %s", s.percent(), short), short
+	short = fmt.Sprintf("%v left: ", max(time.Second, left, s.afterRound).Round(time.Second))
+	return fmt.Sprintf("%3.0f%%  %s %s", s.percent(), qualifier, short), short
 }
 
 // line returns the most detailed progress line that fits in width columns. With less and less space:

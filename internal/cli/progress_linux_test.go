@@ -124,17 +124,25 @@ func TestPercentageNeverFalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := &progressView{}
 		var shown []int
-		for _, remaining := range []time.Duration{40, 30, 60, 5, 100, 1} {
+		for _, remaining := range []time.Duration{40, 30, 60, 5, 100} {
 			v.setEstimate(runner.Progress{Step: "workload", Remaining: remaining * time.Second})
 			shown = append(shown, int(v.state.percent()))
 			time.Sleep(4 * time.Second)
 			shown = append(shown, int(v.state.percent()))
 		}
-		if want := []int{0, 10, 10, 22, 22, 27, 27, 85, 85, 86, 86, 99}; !slices.Equal(shown, want) {
+		if want := []int{0, 10, 10, 22, 22, 27, 27, 85, 85, 86}; !slices.Equal(shown, want) {
 			t.Errorf("got %v, want %v", shown, want)
 		}
-		if line, _ := v.state.estimate(); line != " 99%  taking longer: " {
-			t.Errorf("3 s after the estimated end: %q", line)
+	})
+}
+
+func TestOverrunLeavesTheLaterRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &progressView{}
+		v.setEstimate(runner.Progress{Step: "workload", Remaining: 40 * time.Second, RoundTime: 10 * time.Second})
+		time.Sleep(time.Minute)
+		if line, _ := v.state.estimate(); line != " 25%  over 30s left: " {
+			t.Errorf("got %q", line)
 		}
 	})
 }

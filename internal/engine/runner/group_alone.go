@@ -26,11 +26,12 @@ func (g *group) runAloneRounds(ctx context.Context) {
 			return
 		}
 		g.timeAlone = 0
-		for _, round := range next {
+		for _, round := range next[1:] {
 			g.timeAlone += g.stepNamed(round.Step).roundTime(1)
 		}
 		round, m := next[0], g.members[next[0].Volume]
-		g.progress(Progress{Step: round.Step + " of " + m.name() + " alone", Round: 1, Rounds: 1})
+		name := round.Step + " of " + m.name() + " alone"
+		g.progress(Progress{Step: name, Round: 1, Rounds: 1, RoundTime: g.stepNamed(round.Step).roundTime(1)})
 		g.runOn(ctx, []*member{m}, roundRequest{Step: round.Step, Number: 1, Alone: true})
 		done = append(done, round)
 	}

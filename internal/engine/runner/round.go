@@ -49,12 +49,14 @@ func (r *session) round(ctx context.Context, s *step) bool {
 func (r *session) runRound(ctx context.Context, s *step) {
 	s.roundsStarted++
 	p := Progress{Step: s.Name, Round: s.roundsStarted, Rounds: max(s.roundsStarted, s.Rounds)}
+	p.RoundTime = s.expectedTime(s.roundsStarted, r.crowding)
 	r.progress(p)
 	start := time.Now()
 	err := r.execute(ctx, s)
 	s.maxRoundTime = max(s.maxRoundTime, time.Since(start))
 	r.rounds++
 	p.Done = true
+	p.RoundTime = 0
 	r.progress(p)
 	if err != nil {
 		r.recordFailure(ctx, s, err)

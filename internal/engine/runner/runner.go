@@ -122,6 +122,7 @@ type Progress struct {
 	Rounds    int
 	Done      bool          // the round has ended
 	Remaining time.Duration // estimated time until the run ends
+	RoundTime time.Duration // the part of Remaining that the round takes which is starting, or 0 if that is unknown
 	Note      string        // a message to print immediately
 	Incident  bool          // Note is an incident, which the report repeats
 }
@@ -151,7 +152,7 @@ type session struct {
 	targets []*target // the primary, and then the memory directory if a step runs a cluster
 	rounds  int       // completed so far
 	halted  error     // why no more rounds may start
-	// timeAlone is the time of the rounds on single volumes that are expected, or have begun.
+	// timeAlone is the time of the rounds on single volumes that are expected, and have not begun.
 	timeAlone time.Duration
 	// crowding is the most volumes per CPU on any machine of the run, or 0 for a single volume.
 	crowding float64
@@ -273,14 +274,10 @@ func (r *session) progress(p Progress) {
 // including the round that p starts. A soak repeats its rounds until only FinalTime is left.
 func (r *session) timeLeft(p Progress) time.Duration {
 	untilDeadline := max(0, time.Until(r.deadline))
-	planned := r.timeAlone
+	planned := r.timeAlone + p.RoundTime
 	for _, s := range r.steps {
 		if s.stopped || r.Soak && !s.Final {
 			continue
-		}
-		startsRound := s.Name == p.Step && p.Round > 0 && !p.Done
-		if startsRound {
-			planned += s.expectedTime(s.roundsStarted, r.crowding)
 		}
 		for round := s.roundsStarted + 1; round <= s.Rounds; round++ {
 			planned += s.expectedTime(round, r.crowding)

@@ -64,9 +64,8 @@ func standsForAll(slowestFirst []*results.Run, metric metrics.Metric) bool {
 	hadWholePool := sharedFraction*total < alone.Value
 	keptItsRate := together.Value >= sharedFraction*alone.Value
 	areAlike := together.Value >= sharedFraction*fastest
-	// If the CPUs limited even the slowest volume, no other round could show a limit.
-	showsNoLimit := together.AtLeast && alone.AtLeast
-	return hadWholePool || keptItsRate && areAlike || showsNoLimit
+	// If the CPUs limited even the slowest volume, no other round could show a shared limit.
+	return hadWholePool || keptItsRate && areAlike || together.AtLeast
 }
 
 // aloneReadings returns the rates of a volume while the others were idle. If it had no such round, they are those of the
