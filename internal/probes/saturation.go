@@ -83,7 +83,7 @@ func (s *saturation) settle(deadline time.Time) error {
 		settled := s.Settled()
 		timedOut := !time.Now().Before(deadline)
 		if settled || timedOut {
-			s.Unsettled = !settled
+			s.Unsettled = !settled && !s.EndsLevel()
 			return nil
 		}
 	}

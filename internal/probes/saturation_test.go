@@ -74,6 +74,9 @@ func TestSustainedRate(t *testing.T) {
 		"credit spent in 2.7 s": {throttled(4000, 2, 7000), 3000, 4000, 4000, 6},
 		"credit that lasts 4 s": {throttled(1000, 2, 1500), 900, 1500, 1500, 3},
 		"a stall":               {inTurn(1000, 1000, 0, 2000, 1000, 1000, 1000, 1000), 800, 1000, 1000, 8},
+		"a larger part of a pool for a while": {
+			inTurn(30, 40, 30, 50, 40, 60, 90, 30, 30, 30, 30, 30), 30, 40, 90, 12,
+		},
 		"100 and 3,000 in turn": {inTurn(100, 3000), 0, 1550, 3000, 12},
 		"a slow start that falls to the end": {
 			inTurn(50, 11_000, 10_000, 9000, 8000, 7000, 6000, 5000, 4000, 3000, 2000, 1000), 0, 3500, 6000, 12,

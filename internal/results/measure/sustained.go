@@ -66,13 +66,28 @@ type RateWindow struct {
 func (s Saturation) Rate() float64 { return meanRate(s.laterHalf()) }
 
 // Settled reports whether the rate has stopped changing.
-func (s Saturation) Settled() bool {
+func (s Saturation) Settled() bool { return s.endsNear(meanRate) }
+
+// EndsLevel is like Settled, but ignores a few windows with another rate. A volume has those when it wins more of a pool for
+// a moment. They distort Rate, but not the low end.
+func (s Saturation) EndsLevel() bool {
+	return s.endsNear(func(windows []RateWindow) float64 {
+		var rates []float64
+		for _, w := range windows {
+			rates = append(rates, w.Rate)
+		}
+		return Median(rates)
+	})
+}
+
+// endsNear reports whether the last window has about the usual rate of the others in the later half.
+func (s Saturation) endsNear(usualRate func([]RateWindow) float64) bool {
 	windows := s.laterHalf()
 	if len(windows) < 2 {
 		return false
 	}
 	last := len(windows) - 1
-	ratio := windows[last].Rate / meanRate(windows[:last])
+	ratio := windows[last].Rate / usualRate(windows[:last])
 	return ratio >= minSettledRatio && ratio <= maxSettledRatio
 }
 
