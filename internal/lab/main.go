@@ -61,7 +61,7 @@ func newRootCmd() *cobra.Command {
 		newCalibrationCmd(r), newBlindCmd(r), newRecheckCmd(r),
 		newStartupCmd(r), newDemandCmd(r), newPlacementCmd(r), newRandomReadsCmd(r),
 		newRequirementsCmd(r), newStacksCmd(r), newPlansCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r),
-		newPoolsCmd(r), newRecoveryCmd(r), newReplacementsCmd(r), newPowercutCmd(r), newFuzzCmd(r),
+		newPoolsCmd(r), newRecoveryCmd(r), newReplacementsCmd(r), newWhatIfCmd(r), newPowercutCmd(r), newFuzzCmd(r),
 	)
 	root.AddCommand(&cobra.Command{
 		Use:    testcluster.Command,

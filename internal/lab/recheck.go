@@ -11,6 +11,9 @@ import (
 	"storebench/internal/profiles/workload"
 )
 
+// maxReplacedStreams is the most streams whose old blocks fit into the memory of three simulated volumes.
+const maxReplacedStreams = 100
+
 // newRecheckCmd returns the experiment that grades today's verdicts by what real clusters did in the blind tests.
 func newRecheckCmd(r *runner) *cobra.Command {
 	const short = "Check the cases of the blind tests again, against their recorded real outcomes (root; 40 min)"
@@ -28,6 +31,9 @@ func newRecheckCmd(r *runner) *cobra.Command {
 					return observation{observed, gradePromise(verdict.Status, recorded.real)}, nil
 				}
 				// The recorded runs replaced no server.
+				if c.shape.streams > maxReplacedStreams {
+					return observation{observed + ". Too many streams for a real replacement", falseFail}, nil
+				}
 				replaced, err := worstReplacementOf(c).replace(ctx, r, t, saveDir)
 				observed += fmt.Sprintf(". Real replacement: %s", replaced)
 				return observation{observed, gradePromise(verdict.Status, max(recorded.real, replaced.outcome()))}, err
