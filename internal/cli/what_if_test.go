@@ -67,7 +67,9 @@ func TestWhatIf(t *testing.T) {
 		{"capacity", "--threshold publish_ack.p99<1s", exitInconclusive, "does not cover your threshold"},
 		{"check", "--rate 1M", exitInconclusive, "the volume may be faster"},
 		{"check", "--rate 1M --stored 100TiB", exitFail, "runs out of space"},
-		{"slow", "--consumers 10 --streams 2", exitInconclusive, "--fail-fast=false"},
+		{"slow", "--consumers 10 --streams 2", exitInconclusive, "ended at its first failure"},
+		{"verdicts/stall-hides-fall", "", exitInconclusive, "at its slowest"},
+		{"capacity", "--memory-limit 256MiB", exitPass, "WARN By the model, this volume can take that load. Also A new server may have"},
 		{"pool", "--rate 10", exitFail, "the slowest volume"},
 		{"corpus/tmpfs", "--rate 1", exitFail, "can lose acknowledged writes"},
 		{"corpus/stall-5s", "--rate 1", exitFail, "stopped completing I/O"},
@@ -88,25 +90,32 @@ func TestWhatIf(t *testing.T) {
 	}
 }
 
-// The model must not overrule a run: its own load, or more, never fits if its check did not exit 0.
+// The model must not overrule a run: its own load never fits if its check did not exit 0.
 func TestWhatIfNeverApprovesARejectedLoad(t *testing.T) {
 	t.Parallel()
 	var rejected int
 	for _, dir := range []string{"corpus", "verdicts"} {
 		files, _ := filepath.Glob(savedRun(dir + "/*"))
 		for _, file := range files {
-			if _, err := executeRoot(t, "report", file, "-q"); exitCode(err) != exitFail {
+			if _, err := executeRoot(t, "report", file, "-q"); err == nil || lacksOnlyCPUs(t, file) {
 				continue
 			}
 			rejected++
 			if text, err := executeRoot(t, "plan", file); err == nil {
-				t.Errorf("%s fails, but its load fits:\n%s", file, text)
+				t.Errorf("%s does not qualify, but its load fits:\n%s", file, text)
 			}
 		}
 	}
 	if rejected < 5 {
 		t.Errorf("only %d runs fail", rejected)
 	}
+}
+
+// lacksOnlyCPUs reports whether a run is inconclusive because it ran a part of its load, for which the model makes up.
+func lacksOnlyCPUs(t *testing.T, file string) bool {
+	t.Helper()
+	text, err := executeRoot(t, "report", file, "-q")
+	return exitCode(err) == exitInconclusive && strings.Contains(text, "could run only a part of the workload")
 }
 
 func TestWhatIfOfMoreLoadIsNeverBetter(t *testing.T) {

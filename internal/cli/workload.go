@@ -326,6 +326,11 @@ func (f *workloadFlags) applyCluster(w *workload.Workload, found discover.Found,
 		w.Partial = true
 	}
 	if !forCluster {
+		for _, g := range w.Streams {
+			if f.volumes > 0 && g.Replicas > f.volumes {
+				return usagef("streams with %d replicas need %[1]d servers: give a volume for each of them, or only one volume", g.Replicas)
+			}
+		}
 		known := cmp.Or(f.servers, found.ClusterSize, w.Servers)
 		w.Servers = cmp.Or(f.volumes, known) // the streams spread over the servers that are tested
 		if w.Partial {                       // those of the other servers are unknown, so they cannot

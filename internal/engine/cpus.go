@@ -73,10 +73,7 @@ func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Check,
 		"the check ran twice: the first run had only a part of the workload, and showed that the CPUs suffice for all of it")
 	whole, err := c.runToVerdict(ctx, failFast)
 	if err != nil && ctx.Err() == nil { // the whole workload may need too much memory, for example
-		for _, run := range part.Volumes {
-			run.Notes = append(run.Notes, "a second run with the whole workload did not start: "+err.Error())
-		}
-		return part, nil
+		return withNote(part, "a second run with the whole workload did not start: "+err.Error()), nil
 	}
 	return whole, err
 }

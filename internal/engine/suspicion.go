@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/engine/runner"
 	"storebench/internal/probes"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
@@ -43,20 +44,33 @@ func (c *Prepared) endedOnSuspicion(check *results.Check) bool {
 
 // runToVerdict is like run, and ends as early as a failure is certain if failFast is set.
 func (c *Prepared) runToVerdict(ctx context.Context, failFast bool) (*results.Check, error) {
-	deadline := time.Now().Add(c.Runner.TimeLimit)
 	// The emulator knows only the default thresholds.
 	c.endOnSuspicion(failFast && evaluate.Loosened(&c.Run) == nil)
 	short, err := c.run(ctx, failFast)
 	if err != nil || !c.endedOnSuspicion(short) || evaluate.OfCheck(short).Verdict.Status == results.Fail {
 		return short, err
 	}
+	// The first run lacks the phases after the steady load, so it cannot exit 0 if it has to stand.
+	timeLeft := c.Runner.TimeLimit - time.Since(short.Volumes[0].Rounds[0].Start)
+	if planned, _ := runner.PlannedTime(c.Steps); timeLeft < planned {
+		return withNote(short, "no time was left to run the whole workload"), nil
+	}
 	c.endOnSuspicion(false)
-	c.Runner.TimeLimit = time.Until(deadline)
+	c.Runner.TimeLimit = timeLeft
+	c.Runner.Precondition = false
 	c.Runner.Notes = append(slices.Clip(c.Runner.Notes),
 		"the check ran twice: the first run ended early, because the volume seemed to fail, but it did not show that")
 	whole, err := c.run(ctx, failFast)
-	if err != nil { // the first run has no election, so it cannot pass
-		return short, nil
+	if err != nil && ctx.Err() == nil {
+		return withNote(short, "a second run with the whole workload did not start: "+err.Error()), nil
 	}
-	return whole, nil
+	return whole, err
+}
+
+// withNote adds a note to every volume of a check, and returns the check.
+func withNote(check *results.Check, note string) *results.Check {
+	for _, run := range check.Volumes {
+		run.Notes = append(run.Notes, note)
+	}
+	return check
 }

@@ -136,6 +136,7 @@ func (r whatIfBuilder) comparisonPart() page.Part {
 		Columns: []string{"Each server", "#volume has", "#checked load needs", "#other load needs"}, KeepTogether: true,
 		Footnote: "The needs come from a model. They cover bursts, a failover and a replacement, with a margin of 25%.",
 	}
+	var isProven bool
 	for _, q := range comparedQuantities {
 		before, after := q.of(r.Before).Required, q.of(r.After).Required
 		if before == 0 && after == 0 {
@@ -152,6 +153,11 @@ func (r whatIfBuilder) comparisonPart() page.Part {
 		}
 		p.Rows = append(p.Rows, []string{name, has, unit.number(before), unit.number(after)})
 		p.Outcomes = append(p.Outcomes, r.outcomeOf(q))
+		isRate := q.resource == capacity.IOPS || q.resource == capacity.Throughput
+		isProven = isProven || isRate && r.outcomeOf(q) == page.Passed && after > q.amount(r.Volume)
+	}
+	if isProven {
+		p.Footnote += " This load needs no margin, because it needs no more than the one that has passed."
 	}
 	return p
 }

@@ -13,14 +13,15 @@ import (
 	"storebench/internal/results/volumetype"
 )
 
+const checkThatLoad = "Run a check of that load."
+
 // label returns the word before the headline.
 func (r whatIfBuilder) label() string {
 	switch {
-	case r.problemDecides():
-		return statusLabel(r.Status)
 	case r.Status == results.Pass:
 		return "SUFFICES"
-	case r.Status == results.Warn, r.Status == results.Fail:
+	case r.problemDecides():
+	case r.Short != nil, r.Status == results.Warn && r.Forecast.Status() != results.Pass:
 		return "RUNS OUT"
 	}
 	return statusLabel(r.Status)
@@ -46,7 +47,8 @@ func (r whatIfBuilder) worstProblem() problem {
 		others = others[1:]
 	}
 	for _, f := range others {
-		p.Also = append(p.Also, r.describeFinding(f).Headline)
+		other := r.describeFinding(f)
+		p.Also = append(p.Also, sentences(other.Headline, other.Cause))
 	}
 	p.Also = slices.Compact(p.Also)
 	return p
@@ -75,6 +77,8 @@ func (r whatIfBuilder) modelProblem() problem {
 	switch {
 	case r.Short != nil:
 		return r.shortageProblem()
+	case r.Checked.StoppedEarly:
+		return problem{Headline: unknown, Cause: "The check ended at its first failure, so it has not tested everything.", Fix: checkThatLoad}
 	case r.Doubt != "":
 		p := r.doubtProblem()
 		p.Headline = unknown
@@ -85,7 +89,7 @@ func (r whatIfBuilder) modelProblem() problem {
 		return p
 	case r.Unmodeled != nil:
 		cause := fmt.Sprintf("The model does not cover your threshold %s. Apart from that, the load fits.", r.Unmodeled[0])
-		return problem{Headline: unknown, Cause: cause, Fix: "Run a check of that load."}
+		return problem{Headline: unknown, Cause: cause, Fix: checkThatLoad}
 	}
 	headline := "By the model, " + r.subject() + " can take that load."
 	if r.Forecast != nil {
@@ -107,11 +111,13 @@ func (r whatIfBuilder) shortageProblem() problem {
 	p := problem{Headline: fmt.Sprintf("By the model, %s %s at that load.",
 		subject, describeShortage(&capacity.RunOut{Resource: first.Resource, Setting: first.Setting}))}
 	var figures []string
-	for _, q := range comparedQuantities {
-		required := q.of(r.After)
-		if r.outcomeOf(q) != page.Failed || required.Required == 0 {
+	for _, short := range r.Short {
+		i := slices.IndexFunc(comparedQuantities, func(q comparedQuantity) bool { return q.resource == short.Resource })
+		if i < 0 || comparedQuantities[i].of(r.After).Required == 0 {
 			continue
 		}
+		q := comparedQuantities[i]
+		required := q.of(r.After)
 		p.Cause = sentences(p.Cause, explainRequirement(capitalize(q.name), q.quantity, required, r.Changed.Workload, r.Changed.Thresholds))
 		amount := quantityUnits[q.quantity].amount(required.Required)
 		if q.quantity == volumetype.FsyncLatency {
@@ -135,21 +141,38 @@ func (r whatIfBuilder) shortageProblem() problem {
 
 // doubtProblem returns the cause and the fix of the Doubt.
 func (r whatIfBuilder) doubtProblem() problem {
-	const check = "Run a check of that load."
 	switch r.Doubt {
 	case capacity.Refuted:
 		observed := describeObservation(r.Checked, r.Unexplained)
-		return problem{Cause: sentences("The model does not explain a problem of the check", capitalize(observed)), Fix: check}
+		return problem{Cause: sentences("The model does not explain a problem of the check", capitalize(observed)), Fix: checkThatLoad}
 	case capacity.OnlyLowerBound:
-		cause := "The load needs " + describeShortages(r.MayBeShort) + ". The test machine limited that measurement, so the volume may be faster."
-		return problem{Cause: cause, Fix: "Check the volume on a machine with more CPUs."}
-	case capacity.UnknownFact:
-		cause := "Without burst credits, or on a backend that all servers share, the load would need " + describeShortages(r.MayBeShort) + "."
 		return problem{
-			Cause: cause,
+			Cause: sentences(r.describeMayBeShort("the check measured"), "The test machine limited that, so the volume may be faster"),
+			Fix:   "Check the volume on a machine with more CPUs.",
+		}
+	case capacity.MoreServers:
+		return problem{
+			Cause: sentences(r.describeMayBeShort("if the additional servers share the backend, each has")),
+			Fix:   "Check the volumes of all servers together.",
+		}
+	case capacity.UnevenRate:
+		return problem{Cause: sentences(r.describeMayBeShort("at its slowest, the volume had about")), Fix: checkThatLoad}
+	case capacity.UnknownFact:
+		return problem{
+			Cause: sentences(r.describeMayBeShort("without burst credits, or on a backend that all servers share, the volume may have")),
 			Fix:   "For a cloud volume, add --volume-type and --instance-type. On pooled storage, check the volumes of all servers together.",
 		}
 	case capacity.NoRates:
 	}
-	return problem{Cause: "The run has no sustained IOPS and throughput of the volume.", Fix: check}
+	return problem{Cause: "The run has no sustained IOPS and throughput of the volume.", Fix: checkThatLoad}
+}
+
+// describeMayBeShort compares the first amount that may be short with its need. offers introduces that amount.
+func (r whatIfBuilder) describeMayBeShort(offers string) string {
+	short := r.MayBeShort[0]
+	unit := quantityUnits[volumetype.Throughput]
+	if short.Resource == capacity.IOPS {
+		unit = quantityUnits[volumetype.IOPS]
+	}
+	return fmt.Sprintf("The load needs %s, but %s %s", unit.amount(short.Required), offers, unit.amount(short.Offered))
 }

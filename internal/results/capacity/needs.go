@@ -114,7 +114,7 @@ var purposes = map[Purpose]purposeEntry{
 	},
 	ForThroughput: {
 		name: "throughput", basis: "256 KiB each, and small writes",
-		reason: func(DecidingNeed) string { return "that throughput in requests of 256 KiB, plus small writes" },
+		reason: func(DecidingNeed) string { return "the required throughput in requests of 256 KiB, plus small writes" },
 	},
 	ForBlockLoad: {
 		name: "cold block reads",
@@ -147,7 +147,7 @@ var purposes = map[Purpose]purposeEntry{
 		name: "replacement", lasts: true,
 		reason: func(n DecidingNeed) string {
 			return fmt.Sprintf("the steady load takes %s. When a server is replaced, a leader reads old blocks of %s at once, "+
-				"and the rest lets a publish get through %s", n.demand(), units.Plural(n.Workload.Catchup().Streams, "stream"), n.within())
+				"and a publish must still get through %s", n.demand(), units.Plural(n.Workload.Catchup().Streams, "stream"), n.within())
 		},
 	},
 	ForReplacementTime: {

@@ -7,6 +7,7 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/results/measure"
 	"storebench/internal/results/volumetype"
 )
 
@@ -107,6 +108,8 @@ type measuredVolume struct {
 	fsyncSeconds float64
 	// sharedBy is as in sizing.
 	sharedBy float64
+	// lowestThroughput is the lower of the low ends of the reads and the writes.
+	lowestThroughput float64
 	// hasSettled reports that every rate has a low end; see measure.SustainedRate.
 	hasSettled bool
 }
@@ -119,7 +122,8 @@ func measuredVolumeOf(run *results.Run) (_ measuredVolume, ok bool) {
 	}
 	reads := evaluate.SustainedCapacityOf(run, metrics.ReadThroughput)
 	v.sharedBy = evaluate.WholeBackendFactor(run, reads)
-	v.hasSettled = min(v.iops.Low, v.throughput.Low, reads.Low) > 0
+	v.lowestThroughput = min(v.throughput.Low, reads.Low)
+	v.hasSettled = min(v.iops.Low, v.lowestThroughput) > 0
 	if reads.Value > 0 && reads.Value < v.throughput.Value {
 		v.throughput = reads
 	}
@@ -136,15 +140,31 @@ func worstVolumeOf(run *results.Run) (worst measuredVolume, ok bool) {
 	worst, ok = measuredVolumeOf(run)
 	for _, assumed := range evaluate.WorstCases(run) {
 		v, _ := measuredVolumeOf(assumed) // an assumption does not change whether it was measured
-		if v.iops.Value < worst.iops.Value {
-			worst.iops = v.iops
-		}
-		if v.throughput.Value < worst.throughput.Value {
-			worst.throughput = v.throughput
-			worst.sharedBy = v.sharedBy
-		}
+		worst = worst.orLower(v)
 	}
 	return worst, ok
+}
+
+// orLower returns v with each rate of other that is lower.
+func (v measuredVolume) orLower(other measuredVolume) measuredVolume {
+	if other.iops.Value < v.iops.Value {
+		v.iops = other.iops
+	}
+	if other.throughput.Value < v.throughput.Value {
+		v.throughput = other.throughput
+		v.sharedBy = other.sharedBy
+	}
+	return v
+}
+
+// inSlowestWindows returns v with the rates that a longer saturation could confirm at most. That narrows the allowance
+// for saved credit, but erases no slow window.
+func (v measuredVolume) inSlowestWindows() measuredVolume {
+	const shortestSaturation = 3 // seconds
+	allowance := measure.WithoutSavedCredit(1, shortestSaturation)
+	v.iops.Value = min(v.iops.Value, v.iops.Low/allowance)
+	v.throughput.Value = min(v.throughput.Value, v.lowestThroughput/allowance)
+	return v
 }
 
 // supplyFor returns what the volume offers to the workload of a run. The space depends on that workload if the volume

@@ -5,6 +5,7 @@ package capacity
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"storebench/internal/profiles"
@@ -53,6 +54,10 @@ const (
 	Refuted Doubt = "refuted"
 	// OnlyLowerBound means that the measured rate is too low, but that the test machine limited it.
 	OnlyLowerBound Doubt = "lower-bound"
+	// MoreServers means that the volumes suffice only if the additional servers do not share their backend.
+	MoreServers Doubt = "more-servers"
+	// UnevenRate means that the measured rates suffice, but not those of the slowest windows.
+	UnevenRate Doubt = "uneven-rate"
 	// UnknownFact means that the measured rates suffice, but not those of a worst case; see evaluate.WorstCases.
 	UnknownFact Doubt = "unknown-fact"
 )
@@ -64,8 +69,9 @@ func NewWhatIf(check *results.Check, r Request) (WhatIf, error) {
 		return WhatIf{}, err
 	}
 	var answers []WhatIf
+	combined := evaluate.CombinedCapacities(check)
 	for _, run := range check.Volumes {
-		answers = append(answers, whatIfOn(run, r))
+		answers = append(answers, whatIfOn(run, r, combined))
 	}
 	return slices.MaxFunc(answers, func(a, b WhatIf) int {
 		return cmp.Or(cmp.Compare(a.Status, b.Status), cmp.Compare(b.Forecast.lifetime(), a.Forecast.lifetime()),
@@ -78,8 +84,8 @@ func (w WhatIf) utilization() float64 {
 	return max(w.After.IOPS.Required/max(1, w.Volume.IOPS), w.After.Throughput.Required/max(1, w.Volume.Throughput))
 }
 
-// whatIfOn answers a request for the volume of one run.
-func whatIfOn(run *results.Run, r Request) WhatIf {
+// whatIfOn answers a request for the volume of one run. combined is what it had in common with the other volumes.
+func whatIfOn(run *results.Run, r Request, combined []evaluate.CombinedCapacity) WhatIf {
 	changed := *run
 	changed.Workload = r.loadIn(0)
 	changed.Thresholds = r.Thresholds
@@ -90,70 +96,114 @@ func whatIfOn(run *results.Run, r Request) WhatIf {
 	checked, asMeasured := sizingOfRun(run, run.Thresholds)
 	before := checked.assess(asMeasured)
 	var proven *provenLoad
-	if verdict.Status == results.Pass { // a load that has passed needs no margin
+	if verdict.Status == results.Pass && w.crowding() == 1 { // a load that has passed needs no margin
 		proven = &provenLoad{rate: run.Workload.Whole().Rate(), required: before.Required.Amounts()}
 	}
 	measured, _ := measuredVolumeOf(run) // without rates, nothing is shared
 	asMeasured.sharedBy = measured.sharedBy
 	// An old run has fewer thresholds, with which its needs could not be compared with those of the other load.
 	w.Before = Assess(run.Workload, run.ThresholdsFor(run.Workload, profiles.ForVolume(run.Workload)), asMeasured).Required
-	w.assessRates(r, proven)
+	w.assessRates(r, proven, combined)
 	w.addProblems(verdict, before)
 	w.addMissing(verdict.Missing)
 	w.decide()
 	return w
 }
 
-// assessRates compares the other load with the volume as it was measured, and in its worst case. proven may be nil.
-func (w *WhatIf) assessRates(r Request, proven *provenLoad) {
-	measured, isMeasured := measuredVolumeOf(w.Changed)
-	worst, _ := worstVolumeOf(w.Changed)
+// crowding returns the servers of the other load for each volume that was tested together with others. It is at least 1.
+func (w *WhatIf) crowding() float64 {
+	if !w.Checked.Together() {
+		return 1
+	}
+	return max(1, float64(w.Changed.Workload.ServerCount())/float64(len(w.Checked.Whole().Volumes)))
+}
+
+// withMoreServers returns what each volume has if the additional servers join the limits that are shared. With orUnknown,
+// they also join those of which that is unknown.
+func (w *WhatIf) withMoreServers(v measuredVolume, combined []evaluate.CombinedCapacity, orUnknown bool) measuredVolume {
+	isShared := func(metric metrics.Metric) bool {
+		i := slices.IndexFunc(combined, func(c evaluate.CombinedCapacity) bool { return c.Metric == metric })
+		isUnknown := i < 0 || combined[i].Limit == evaluate.SharingUnknown
+		return isUnknown && orUnknown || !isUnknown && combined[i].Limit == evaluate.SharedLimit
+	}
+	if isShared(metrics.IOPSUtilization) {
+		v.iops.Value /= w.crowding()
+	}
+	if isShared(metrics.ThroughputUtilization) {
+		v.throughput.Value /= w.crowding()
+		v.sharedBy *= w.crowding()
+	}
+	return v
+}
+
+// assessRates compares the other load with the volume as it was measured, and in its worst cases. proven may be nil.
+func (w *WhatIf) assessRates(r Request, proven *provenLoad, combined []evaluate.CombinedCapacity) {
+	tested, isMeasured := measuredVolumeOf(w.Changed)
 	supplyOf := func(v measuredVolume) Supply {
 		supply := v.supplyFor(w.Changed)
-		if !isMeasured {
-			supply.Limits = nil
-		}
+		supply.proven = proven
+		supply.sharedBy = v.sharedBy
 		// With sync always, the demand grows with the speed of the volume, so it says nothing about the other mode.
 		if w.Changed.Workload.WaitsForFsync() == w.Checked.Workload.WaitsForFsync() {
 			supply.tested = testedLoadOf(w.Checked)
 		}
-		supply.proven = proven
-		supply.sharedBy = v.sharedBy
 		return supply
 	}
-	if measured.iops.AtLeast {
-		w.LowerBounds = append(w.LowerBounds, IOPS)
-	}
-	if measured.throughput.AtLeast {
-		w.LowerBounds = append(w.LowerBounds, Throughput)
-	}
-	asMeasured, inWorstCase := supplyOf(measured), supplyOf(worst)
+	measured := w.withMoreServers(tested, combined, false)
+	asMeasured := supplyOf(measured)
 	w.Volume = asMeasured.amounts()
-	after := Assess(w.Changed.Workload, r.Thresholds, asMeasured)
-	w.After = after.Required
-	for _, short := range after.Short {
-		if slices.Contains(w.LowerBounds, short.Resource) {
-			w.MayBeShort = append(w.MayBeShort, short)
-		} else {
-			w.Short = append(w.Short, short)
-		}
-	}
-
 	switch {
-	case !isMeasured || !measured.hasSettled:
+	case isMeasured:
+	case measured.iops.Value > 0 && w.Checked.Incidents == nil: // a run that lacks IOPS ends before its throughput
+		asMeasured.Limits.Throughput.Sustained = math.Inf(1)
+	default:
+		asMeasured.Limits = nil
+		w.Volume.IOPS = 0
+		w.Volume.Throughput = 0
+	}
+	w.addShortages(Assess(w.Changed.Workload, r.Thresholds, asMeasured), measured)
+	if !isMeasured || !measured.hasSettled {
 		w.Doubt = NoRates
 		return
-	case w.MayBeShort != nil:
-		w.Doubt = OnlyLowerBound
-	case w.Short == nil:
-		w.MayBeShort = Assess(w.Changed.Workload, r.Thresholds, inWorstCase).Short
+	}
+
+	unknown, _ := worstVolumeOf(w.Changed)
+	worst := measured
+	for _, c := range []struct {
+		doubt  Doubt
+		volume measuredVolume
+	}{{MoreServers, w.withMoreServers(tested, combined, true)}, {UnevenRate, measured.inSlowestWindows()}, {UnknownFact, unknown}} {
+		worst = worst.orLower(c.volume)
+		if w.Short != nil || w.Doubt != "" {
+			continue
+		}
+		w.MayBeShort = Assess(w.Changed.Workload, r.Thresholds, supplyOf(worst)).Short
 		if w.MayBeShort != nil {
-			w.Doubt = UnknownFact
+			w.Doubt = c.doubt
 		}
 	}
 	w.Recovery = new(sizingOn(asMeasured, w.Changed.Workload, r.Thresholds).recoveryOn(*asMeasured.Limits))
 	if r.Growth.PerMonth > 0 {
-		w.Forecast = r.forecast(inWorstCase)
+		w.Forecast = r.forecast(supplyOf(worst))
+	}
+}
+
+// addShortages records the assessment of the other load on a volume. A rate that is only a lower bound leaves a doubt.
+func (w *WhatIf) addShortages(a Assessment, volume measuredVolume) {
+	if volume.iops.AtLeast {
+		w.LowerBounds = append(w.LowerBounds, IOPS)
+	}
+	if volume.throughput.AtLeast {
+		w.LowerBounds = append(w.LowerBounds, Throughput)
+	}
+	w.After = a.Required
+	for _, short := range a.Short {
+		if slices.Contains(w.LowerBounds, short.Resource) {
+			w.MayBeShort = append(w.MayBeShort, short)
+			w.Doubt = OnlyLowerBound
+		} else {
+			w.Short = append(w.Short, short)
+		}
 	}
 }
 

@@ -32,7 +32,9 @@ func AloneRounds(check *results.Check) (rounds []AloneRound) {
 			continue
 		}
 		needed := slowestFirst[:1]
-		if len(slowest.Alone.Readings(metric)) > 0 && !standsForAll(slowestFirst, metric) {
+		// The step that measures the writes also measures the reads.
+		tellsAll := standsForAll(slowest, metric) && (metric == metrics.WriteIOPS || standsForAll(slowest, metrics.ReadThroughput))
+		if len(slowest.Alone.Readings(metric)) > 0 && !tellsAll {
 			needed = slowestFirst
 		}
 		for _, run := range needed {
@@ -51,21 +53,50 @@ func mayBeShort(check *results.Check) bool {
 	})
 }
 
-// standsForAll reports whether the rate that the first volume had alone shows all that those of the others could.
-func standsForAll(slowestFirst []*results.Run, metric metrics.Metric) bool {
-	var total, fastest float64
-	for _, run := range slowestFirst {
-		fastest = capacityOf(metric, run.Rounds.Readings(metric)).Value
-		total += fastest
-	}
-	together := capacityOf(metric, slowestFirst[0].Rounds.Readings(metric))
-	alone := capacityOf(metric, slowestFirst[0].Alone.Readings(metric))
+// standsForAll reports whether the rate that a volume had alone shows all that those of the others could.
+func standsForAll(run *results.Run, metric metrics.Metric) bool {
+	rates := ratesTogether(run, metric)
+	together := capacityOf(metric, run.Rounds.Readings(metric))
+	keptItsRate := together.Value >= sharedFraction*capacityOf(metric, run.Alone.Readings(metric)).Value
+	areAlike := slices.Min(rates) >= sharedFraction*slices.Max(rates)
+	// If the CPUs limited even this volume, no other round could show a shared limit.
+	return hadWholePool(run, metric) || keptItsRate && areAlike || together.AtLeast
+}
 
-	hadWholePool := sharedFraction*total < alone.Value
-	keptItsRate := together.Value >= sharedFraction*alone.Value
-	areAlike := together.Value >= sharedFraction*fastest
-	// If the CPUs limited even the slowest volume, no other round could show a shared limit.
-	return hadWholePool || keptItsRate && areAlike || together.AtLeast
+// hadWholePool reports whether a volume had alone what all had together, and whether each of the others had a fair part of that.
+// One that had much less may be a slow disk beside the pool.
+func hadWholePool(run *results.Run, metric metrics.Metric) bool {
+	rates := ratesTogether(run, metric)
+	var total float64
+	for _, rate := range rates {
+		total += rate
+	}
+	own := slices.Index(run.Whole().Volumes, run)
+	others := slices.Delete(rates, own, own+1)
+	areFair := slices.Min(others) >= sharedFraction*total/float64(len(others)+1)
+	return areFair && sharedFraction*total < capacityOf(metric, run.Alone.Readings(metric)).Value
+}
+
+// ratesTogether returns the rate of each volume in the check of a run, while all were saturated.
+func ratesTogether(run *results.Run, metric metrics.Metric) (rates []float64) {
+	for _, one := range run.Whole().Volumes {
+		rates = append(rates, capacityOf(metric, one.Rounds.Readings(metric)).Value)
+	}
+	return rates
+}
+
+// provenAlone returns the rate that a volume is known to have while the others are idle. It is not measured if there is no
+// such evidence.
+func provenAlone(run *results.Run, metric metrics.Metric) Capacity {
+	if own := run.Alone.Readings(metric); len(own) > 0 {
+		return capacityOf(metric, own)
+	}
+	for _, other := range run.Whole().Volumes {
+		if readings := other.Alone.Readings(metric); len(readings) > 0 && hadWholePool(other, metric) {
+			return capacityOf(metric, readings)
+		}
+	}
+	return Capacity{}
 }
 
 // aloneReadings returns the rates of a volume while the others were idle. If it had no such round, they are those of the

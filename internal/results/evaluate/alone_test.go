@@ -18,7 +18,7 @@ func TestOnlyAsManyVolumesRunAloneAsItTakes(t *testing.T) {
 	}{
 		"separate":             {[]float64{3000, 2900, 3000}, []float64{3000, 2900, 3000}, []int{1}, SeparateLimits},
 		"one pool":             {[]float64{3000, 3000, 3000}, []float64{1100, 1000, 900}, []int{2}, SharedLimit},
-		"an unfair pool":       {[]float64{3000, 3000, 3000}, []float64{100, 2500, 400}, []int{0}, SharedLimit},
+		"an unfair pool":       {[]float64{3000, 3000, 3000}, []float64{100, 2500, 400}, []int{0, 2, 1}, SharedLimit},
 		"two on a pool":        {[]float64{3000, 3000, 3000}, []float64{3000, 1400, 1600}, []int{1, 2, 0}, SharedLimit},
 		"one is slow":          {[]float64{3000, 200, 3100}, []float64{3000, 200, 3100}, []int{1, 0, 2}, SeparateLimits},
 		"a pool that is twice": {[]float64{3000, 3000, 3000}, []float64{2000, 2000, 2000}, []int{0, 1, 2}, SharedLimit},
@@ -77,5 +77,20 @@ func TestNoVolumeRunsAloneIfTheCPUsLimitedAmpleRates(t *testing.T) {
 		if combined := CombinedCapacities(check); len(combined) == 0 || combined[0].Limit != SharingUnknown {
 			t.Errorf("%v IOPS: %+v, want an unknown limit", iops, combined)
 		}
+	}
+}
+
+func TestSlowVolumeBorrowsNoRateOfAFastOne(t *testing.T) {
+	fast := runtest.Volume{Alone: runtest.Rates{IOPS: 3000, Throughput: 300e6}}
+	check := runtest.Together(t, fast, fast, runtest.Volume{Alone: runtest.Rates{IOPS: 3000, Throughput: 100e6}})
+	slow := check.Volumes[2]
+	slow.Alone = nil
+	if got := WholeBackendFactor(slow, CapacityOf(&slow.Recording, metrics.WriteThroughput)); got != 1 {
+		t.Errorf("a separate volume counts %v times", got)
+	}
+	pool := runtest.Pool(t, fast.Alone).Volumes[2]
+	pool.Alone = nil
+	if got := WholeBackendFactor(pool, CapacityOf(&pool.Recording, metrics.WriteThroughput)); got != 3 {
+		t.Errorf("a third of a pool counts %v times", got)
 	}
 }

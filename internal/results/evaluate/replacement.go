@@ -46,7 +46,7 @@ func WholeBackendFactor(run *results.Run, c Capacity) float64 {
 		factor = loadOfAllServers(run, c.Metric)
 	}
 	together := CapacityOf(&run.Recording, c.Metric)
-	alone := capacityOf(c.Metric, aloneReadings(run, c.Metric))
+	alone := provenAlone(run, c.Metric)
 	isShared := alone.measured() && together.Value < sharedFraction*alone.Value
 	if !isShared || c.LimitedByType {
 		return factor
