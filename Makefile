@@ -14,7 +14,7 @@ E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- |
 
 # Packages that share memory between goroutines.
 RACE_PACKAGES = ./internal/probes/... ./internal/results/measure ./internal/sys/sampling ./internal/nats/jsload \
-	$(addprefix ./internal/engine/,input remote runner worker)
+	$(addprefix ./internal/engine/,input runner running worker)
 
 .PHONY: build fork test race e2e bench lint vuln validate pictures module release image push
 

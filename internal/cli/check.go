@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/engine"
-	"storebench/internal/engine/remote"
+	"storebench/internal/engine/running"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report"
@@ -90,7 +90,7 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 	addRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
 		"skip the check and exit 0 if `PATH` exists or cannot be looked up; meant for init containers")
 	addFlag(cmd, &f.maxFootprint, "max-footprint", storageSize,
-		"on a cluster, store at most `SIZE` on each server\n (default "+remote.DefaultFootprint.String()+"). "+
+		"on a cluster, store at most `SIZE` on each server\n (default "+running.DefaultFootprint.String()+"). "+
 			"Each server needs four times that much unreserved JetStream storage")
 	markRare(cmd, "probe", "skip", "allow-live", "precondition", "skip-if-exists")
 }
@@ -133,7 +133,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 	if forCluster {
 		status = "connecting"
 		measure = func(ctx context.Context) (*results.Check, error) {
-			run, err := remote.Check(ctx, f.login.Login, req, f.maxFootprint)
+			run, err := running.Check(ctx, f.login.Login, req, f.maxFootprint)
 			if err != nil {
 				return nil, err
 			}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/engine/remote"
 	"storebench/internal/engine/runner"
+	"storebench/internal/engine/running"
 	"storebench/internal/sys/volume"
 	"storebench/internal/text/escape"
 )
@@ -125,7 +125,7 @@ func (f *cleanFlags) cleanCluster(cmd *cobra.Command) error {
 	if err := rejectSSHFlags(cmd); err != nil {
 		return err
 	}
-	removed, active, err := remote.Clean(cmd.Context(), f.login.Login)
+	removed, active, err := running.Clean(cmd.Context(), f.login.Login)
 	if cmd.Context().Err() != nil && err != nil {
 		return codeError(exitInterrupted)
 	}

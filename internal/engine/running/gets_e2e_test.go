@@ -1,6 +1,6 @@
 //go:build e2e
 
-package remote
+package running
 
 import (
 	"cmp"

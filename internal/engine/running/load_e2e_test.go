@@ -1,6 +1,6 @@
 //go:build e2e || race
 
-package remote
+package running
 
 // These tests wait for a real server. Together they run all goroutines of a check, so the race detector runs them too.
 

@@ -1,6 +1,6 @@
-// Package remote checks a running cluster as an ordinary JetStream client. It runs the workload on streams
+// Package running checks a running cluster as an ordinary JetStream client. It runs the workload on streams
 // of its own, probes each server meanwhile, and removes what it created.
-package remote
+package running
 
 import (
 	"cmp"
