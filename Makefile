@@ -9,7 +9,9 @@ GORELEASER ?= go run github.com/goreleaser/goreleaser/v2@v2.11.2
 
 # End-to-end tests are selected by name, so that their packages' unit tests do not run again.
 E2E_FILES = $(shell grep -rl --include='*_test.go' '^//go:build e2e' .)
-E2E_PACKAGES = $(sort $(dir $(E2E_FILES)))
+# SHARD=2/3 selects every third package, from the second on.
+SHARD ?= 1/1
+E2E_PACKAGES = $(shell printf '%s\n' $(sort $(dir $(E2E_FILES))) | sed -n '$(subst /,~,$(SHARD))p')
 E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- | sort -u | paste -s -d '|' -)
 
 # Packages that share memory between goroutines.

@@ -10,14 +10,18 @@ concurrency:
   cancel-in-progress: true
 jobs:
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: [lint test, race, "e2e:1/3", "e2e:2/3", "e2e:3/3"]
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.parts }}
   image:
     runs-on: ubuntu-latest
     steps:

@@ -37,6 +37,7 @@ jobs:
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
             flags: --save output
           - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: --save output }
+          - { experiment: what-if, packages: fuse3, flags: --save output }
           - { experiment: startup, packages: fuse3 }
           # All cases of demand together exceed the timeout.
           - { experiment: demand, packages: fuse3 xfsprogs, flags: --case ^R1 }
@@ -59,10 +60,12 @@ jobs:
       - name: install packages
         if: matrix.packages
         run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends ${{ matrix.packages }}
+      - uses: mamba-org/setup-micromamba@v3
+        if: matrix.experiment == 'stacks'
       - name: install SeaweedFS
         if: matrix.experiment == 'stacks'
         run: |
-          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/seaweedfs" --override-channels -c conda-forge seaweedfs
+          micromamba create -q -y -p "$RUNNER_TEMP/seaweedfs" --override-channels -c conda-forge seaweedfs
           sudo ln -s "$RUNNER_TEMP/seaweedfs/bin/weed" /usr/local/bin/
       - name: get Debian's cloud kernel, which needs no modules
         if: matrix.experiment == 'powercut'
@@ -78,7 +81,7 @@ jobs:
             tee -a "$GITHUB_STEP_SUMMARY"
       - name: keep result files, logs and failing fuzz inputs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.experiment }}
           path: |

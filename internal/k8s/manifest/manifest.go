@@ -276,7 +276,12 @@ func mergeMaps(a, b map[string]string) map[string]string {
 // defaultPod returns the pod before the overrides. It meets the restricted Pod Security level.
 func (o Options) defaultPod() core.PodTemplateSpec {
 	group := cmp.Or(o.Group, imageUser)
-	return core.PodTemplateSpec{Spec: core.PodSpec{
+	// A Job has no retry, so an autoscaler must not evict its pod to save a node.
+	staysOnItsNode := meta.ObjectMeta{Annotations: map[string]string{
+		"karpenter.sh/do-not-disrupt":                    "true",
+		"cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+	}}
+	return core.PodTemplateSpec{ObjectMeta: staysOnItsNode, Spec: core.PodSpec{
 		RestartPolicy:                core.RestartPolicyNever,
 		AutomountServiceAccountToken: new(false),
 		EnableServiceLinks:           new(false),

@@ -13,6 +13,9 @@ spec:
   backoffLimit: 0
   template:
     metadata:
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         app.kubernetes.io/component: check
         app.kubernetes.io/instance: storebench-gp3

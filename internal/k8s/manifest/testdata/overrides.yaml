@@ -16,6 +16,8 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
         sidecar.istio.io/inject: "false"
       labels:
         app.kubernetes.io/component: check
