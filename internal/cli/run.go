@@ -94,6 +94,7 @@ func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Requ
 		Reserve:   f.reserve,
 		Tool:      toolInfo(),
 		Labels:    f.labels,
+		Command:   commandLine(os.Args[1:]),
 		MaxWait:   maxWaitForOtherRuns,
 	}
 	if f.host != nil {

@@ -48,6 +48,7 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 	if err != nil {
 		return asUsage(err)
 	}
+	answer.Command = req.Command
 	f.out.inputs = append(f.out.inputs, path)
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err

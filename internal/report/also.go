@@ -9,6 +9,7 @@ import (
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/text/units"
 )
 
 // otherProblem is a finding that an answer names besides its headline.
@@ -42,7 +43,8 @@ func (o otherProblem) key() findingKey {
 // fix, unless an earlier one removes it too. leading is the zero value if p is about missing evidence.
 func (p problem) withOthers(leading evaluate.Finding, others []otherProblem, volumes int) problem {
 	given := []string{p.remedy}
-	var notMeasured []string
+	var notMeasured, exceeded, undecided []string
+	p.alsoBesideTables = []string{}
 	for _, same := range results.GroupBy(others, otherProblem.key) {
 		// A run that has failed does not go on to decide whether a warning is a failure too.
 		isFault := func(o otherProblem) bool { return o.IsFault() }
@@ -56,19 +58,33 @@ func (p problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 			continue
 		}
 		described := o.volume.describe(o.Finding)
-		text := summarizeProblem(same, described.Headline, volumes)
-		// A hang or an I/O error explains slow operations, and a faster volume is no fix for it.
-		followsIncident := leading.Incident != nil && leading.IsFault() && o.IsThreshold()
+		text := summarizeProblem(same, described, volumes)
+		// A hang, a stall or an I/O error explains slow operations, and a faster volume is no fix for it.
+		isExplained := leading.Incident != nil && leading.IsFault() && o.IsThreshold() || isStall(leading) && followsStall(o.Finding)
 		isFixed := o.isFixed || leading.Rule == evaluate.RuleMemory && joinsVolumeFix(o.volume.Run, o.Finding)
-		if o.IsFault() && !isFixed && !followsIncident && !slices.Contains(given, described.remedy) {
+		needsAdvice := o.IsFault() && !isFixed && !isExplained && !slices.Contains(given, described.remedy)
+		switch {
+		case needsAdvice:
 			text = sentences(text, described.remedy)
 			given = append(given, described.remedy)
+			p.alsoBesideTables = append(p.alsoBesideTables, text)
+		case !o.IsThreshold():
+			p.alsoBesideTables = append(p.alsoBesideTables, text)
+		case o.IsFault():
+			exceeded = append(exceeded, nameProblem(same, volumes))
+		default:
+			undecided = append(undecided, nameProblem(same, volumes))
 		}
 		p.Also = append(p.Also, text)
 	}
-	if notMeasured != nil {
-		p.Also = append(p.Also, sentences("Not measured: "+strings.Join(notMeasured, ", ")))
+	list := func(heading string, names []string) string {
+		return withPrefix(heading+": ", strings.Join(names, ", "))
 	}
+	if notMeasured != nil {
+		p.Also = append(p.Also, sentences(list("Not measured", notMeasured)))
+	}
+	lists := sentences(list("Exceeded", exceeded), list("Undecided", undecided), list("Not measured", notMeasured))
+	p.alsoBesideTables = unique(append(p.alsoBesideTables, lists))
 	return p
 }
 
@@ -80,10 +96,10 @@ func (p problem) briefOthers() page.Lines {
 }
 
 // summarizeProblem returns one sentence on problems with the same key: the worst result, and the other scopes that have
-// the problem. It names the volumes unless all of them have it.
-func summarizeProblem(same []otherProblem, headline string, volumes int) string {
+// the problem. described is the first of them.
+func summarizeProblem(same []otherProblem, described problem, volumes int) string {
 	worst := same[0]
-	text := strings.TrimSuffix(headline, ".")
+	text := capitalize(described.claim.About(described.subject.name))
 	switch {
 	case worst.IsOverload() && worst.IsFault():
 		text = describeExceeded(worst.Finding) + ", so the volume is overloaded"
@@ -92,17 +108,44 @@ func summarizeProblem(same []otherProblem, headline string, volumes int) string 
 	case worst.IsThreshold():
 		text = findingTitle(worst.Finding) + " is undecided: " + describeResult(worst.Finding)
 	}
-	var scopes, names []string
+	others := slices.DeleteFunc(scopesOf(same), func(scope string) bool { return scope == worst.Scope })
+	text += withPrefix("; likewise for ", page.JoinNames(others))
+	return sentences(withScope(withPrefix("On ", whereIs(same, volumes)), text))
+}
+
+// nameProblem returns a text such as "block write max (jobs and events) on nats-1:/data".
+func nameProblem(same []otherProblem, volumes int) string {
+	f := same[0].Finding
+	f.Scope = page.JoinNames(scopesOf(same))
+	return findingTitle(f) + withPrefix(" on ", whereIs(same, volumes))
+}
+
+func scopesOf(problems []otherProblem) (scopes []string) {
+	for _, o := range problems {
+		scopes = append(scopes, o.Scope)
+	}
+	return unique(scopes)
+}
+
+// whereIs names the volumes that have a problem, or counts them if their names are long. It returns "" if all of some
+// number of volumes have it, or if it is not about a volume.
+func whereIs(same []otherProblem, volumes int) string {
+	const maxLength = 24
+	var names []string
 	for _, o := range same {
-		if o.Scope != worst.Scope {
-			scopes = append(scopes, o.Scope)
-		}
 		names = append(names, o.volume.Run.Name)
 	}
-	text += withPrefix("; likewise for ", page.JoinNames(unique(scopes)))
 	names = unique(names)
-	if volumes > 1 && len(names) < volumes && worst.Rule != evaluate.RuleRegression {
-		text = "On " + page.JoinNames(names) + ": " + text
+	switch {
+	case volumes == 1, len(names) == volumes, !isAboutOneVolume(same[0].Finding):
+		return ""
+	case len(names) > 1 && len(page.JoinNames(names)) > maxLength:
+		return units.Plural(len(names), "volume")
 	}
-	return sentences(text)
+	return page.JoinNames(names)
+}
+
+// isAboutOneVolume reports whether f is about its volume, rather than about the whole check or the servers.
+func isAboutOneVolume(f evaluate.Finding) bool {
+	return f.Rule != evaluate.RuleRegression && f.Rule != evaluate.RuleMemory
 }

@@ -53,7 +53,7 @@ func checkNamesEveryProblem(t *testing.T, r Report) {
 			case f.IsThreshold():
 				checkContains(t, textOf(r.Answer), f.Check().Title, f.Scope)
 			default:
-				checkContains(t, textOf(r.Answer), volume.describe(f).Headline)
+				checkContains(t, textOf(r.Answer), volume.describe(f).headline())
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func TestRecordedProblems(t *testing.T) {
 
 func TestFoldedNotesAreAnnounced(t *testing.T) {
 	r := sharedReport(t, twoWarningsPath)
-	if partOf(t, r, notesTitle).Visibility != page.Folded {
+	if partOf(t, r, notesTitle).Visibility != page.Verbose {
 		t.Fatal("the notes fit the screen")
 	}
 	checkContains(t, output(t, r, "text"), "the notes")

@@ -25,7 +25,7 @@ func (r benchBuilder) answer() (lines page.Lines) {
 	if incident, found := r.fault(); found {
 		f := evaluate.Finding{Rule: evaluate.RuleIncident, Outcome: evaluate.Failed, Incident: &incident}
 		p := describe(&results.Run{Recording: r.Recording}, f)
-		lines.Add(statusLabel(results.Fail), p.Headline)
+		lines.Add(statusLabel(results.Fail), p.headline())
 		lines = append(lines, p.lines()...)
 		lines.Add("Partial", r.describeMissingCases())
 		return lines

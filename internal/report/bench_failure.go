@@ -2,7 +2,6 @@ package report
 
 import (
 	"slices"
-	"strings"
 
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -24,9 +23,7 @@ func failureOf(b *results.Bench) *benchFailure {
 	if slices.Contains(results.VolumeFaults, incident.Kind) {
 		f.Outcome = evaluate.Failed
 	}
-	p := describe(&results.Run{Recording: b.Recording}, f)
-	p.Headline = strings.Replace(p.Headline, "he check", "he benchmark", 1)
-	return &benchFailure{f, p}
+	return &benchFailure{f, describe(&results.Run{Recording: b.Recording}, f)}
 }
 
 // benchFailureID returns the kind of a benchmark's failure, such as "stalled", or "" if it had none.

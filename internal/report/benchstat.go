@@ -19,7 +19,7 @@ func (r benchBuilder) benchmarks() export.Benchmarks {
 		b.Comments = append(b.Comments, "label "+pair)
 	}
 	if f := failureOf(r.Bench); f != nil {
-		b.Comments = append(b.Comments, "FAIL "+sentences(f.Headline, f.Cause))
+		b.Comments = append(b.Comments, "FAIL "+sentences(f.headline(), f.Cause))
 		b.Results = append(b.Results, export.Result{
 			Name: "FAILED", Settings: []export.Setting{{Name: "cause", Value: f.finding.Check().Title}},
 			Operations: 1, Values: []export.Value{{Value: 1, Unit: "failures"}},

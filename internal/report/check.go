@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
@@ -21,13 +22,16 @@ type checkBuilder struct {
 	serverLoss *capacity.ServerLoss
 	// recovery is that of the whole check, or nil.
 	recovery *capacity.Recovery
+	// situations are those of the whole check too.
+	situations capacity.Situations
 }
 
 func newCheckBuilder(run *results.Run) checkBuilder { return builderOf(run, evaluate.Run(run)) }
 
 // builderOf is newCheckBuilder for a run that has been evaluated.
 func builderOf(run *results.Run, v evaluate.Verdict) checkBuilder {
-	return checkBuilder{run, v, capacity.ClusterOf(run), capacity.RecoveryOf(run.Whole())}
+	situations := capacity.SituationsOf([]evaluate.Judged{{Run: run, Verdict: v}}, nil)
+	return checkBuilder{run, v, capacity.ClusterOf(run), capacity.RecoveryOf(run.Whole()), situations}
 }
 
 // OfCheck evaluates a check.
@@ -39,7 +43,6 @@ func OfCheck(check *results.Check) Report {
 	r := newCheckBuilder(run)
 	p := r.page()
 	p.Title = capitalize(targetName(run)) + " check"
-	p.Figures = r.figures()
 	p.Parts = append(r.summaryParts(), r.detailParts()...)
 	if r.interruptedWithoutFault() { // what little was measured would only bury the answer
 		p.Parts = page.Fold(p.Parts...)
@@ -64,24 +67,41 @@ func (r checkBuilder) pageWith(worst problem) page.Page {
 	p := page.Page{
 		Stamp:      stamp(&r.Run.Recording, natsServerOf(r.Run)),
 		Scope:      r.scope(),
+		Command:    r.Run.Whole().Recording().Command,
+		Ticket:     true,
 		Status:     r.Verdict.Status.String(),
-		Answer:     page.Lines{{Name: statusLabel(r.Verdict.Status), Value: worst.Headline}},
+		Answer:     page.Lines{{Name: statusLabel(r.Verdict.Status), Value: r.decision(worst)}},
 		More:       "For all checks and what was not tested, add -v.",
 		Checks:     r.checks(),
 		Properties: r.properties(),
 	}
+	expectation := r.describeExpectation()
+	if expectation != "" && !r.leadingFinding().AboutColdStart() { // it has the impact on running clients, with figures
+		worst.Impact = ""
+	}
 	p.Answer = append(p.Answer, worst.lines()...)
-	if r.Verdict.Status == results.Warn {
-		p.Answer.Add("Expect", r.describeExpectation())
-	}
-	if r.Verdict.Status == results.Pass && !r.ignoresSlowReplacement() { // any other answer needs the room for its problems
-		p.Answer.Add("Recovery", summarizeRecovery(r.recovery, 0))
-	}
+	p.Answer.Add("Expect", expectation)
 	p.Answer = append(p.Answer, r.caveats()...)
 	p.Brief = worst.briefOthers()
 	p.Brief.Add("Fix", worst.Fix)
 	p.Brief = append(p.Brief, r.caveats()...)
 	return p
+}
+
+// decision returns the headline of the answer. A warning allows the use of what was tested, unless that may lose data.
+func (r checkBuilder) decision(worst problem) string {
+	if r.Verdict.Status != results.Warn || slices.ContainsFunc(r.Verdict.Problems(), evaluate.Finding.AboutDurability) {
+		return worst.headline()
+	}
+	return sentences("You can use " + r.tested().name + ", but " + worst.claim.About(worst.subject.pronoun))
+}
+
+// tested returns all that the check has tested.
+func (r checkBuilder) tested() subject {
+	if r.Run.Together() {
+		return theseVolumes
+	}
+	return subjectOf(r.Run)
 }
 
 // worstProblem describes what decides the verdict, and names the other problems. For a pass, it has only a headline.
@@ -116,28 +136,47 @@ func (r checkBuilder) describe(f evaluate.Finding) problem {
 func (r checkBuilder) headlineProblem() problem {
 	switch {
 	case r.interruptedWithoutFault():
-		return problem{Headline: "The run was interrupted before it had a verdict."}
+		return problem{claim: stating("the run was interrupted before it had a verdict")}
 	case r.lacksEvidence():
 		missing := describeMissing(r.Verdict.Missing, r.Run.Workload)
-		missing.Headline = "Nothing failed, but the run lacks the evidence to qualify this " + targetName(r.Run) + "."
+		missing.claim = stating("nothing failed, but the run lacks the evidence to qualify " + r.tested().name)
 		return missing
 	case len(r.Verdict.Problems()) > 0:
 		return r.describe(r.leadingFinding())
-	case r.Verdict.AssumesSeparateBackends():
-		return problem{Headline: "This volume can sustain the workload, if each server has its own storage backend."}
 	}
-	return problem{Headline: "This " + targetName(r.Run) + " can sustain the workload."}
+	predicate := "can sustain the workload"
+	switch {
+	case r.Run.Together():
+		predicate += " together"
+	case r.Verdict.AssumesSeparateBackends():
+		predicate += ", if each server has its own storage backend"
+	}
+	return problem{claim: evaluate.Claim{Predicate: predicate}, subject: r.tested()}
 }
 
-// leadingProblem returns the first of the problems. If that is a shortage, an overload of the same outcome takes its
-// place, because a fix for bursts alone would leave the volume overloaded.
+// leadingProblem returns the first of the problems, or one of the same outcome that explains it. An overload explains any
+// other shortage, and a stall explains the queue and the slow operations behind it.
 func leadingProblem(problems []evaluate.Finding) evaluate.Finding {
 	first := problems[0]
-	i := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return f.IsOverload() && f.Outcome == first.Outcome })
-	if i >= 0 && first.AboutShortage() {
+	explainsFirst := func(f evaluate.Finding) bool {
+		if first.AboutShortage() {
+			return f.IsOverload() && f.Outcome == first.Outcome
+		}
+		return isStall(f) && f.Outcome == first.Outcome && followsStall(first)
+	}
+	if i := slices.IndexFunc(problems, explainsFirst); i >= 0 {
 		return problems[i]
 	}
 	return first
+}
+
+// isStall reports whether f is a pause of the whole volume.
+func isStall(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall && f.IsFault() }
+
+// followsStall reports whether a pause of the whole volume can cause f.
+func followsStall(f evaluate.Finding) bool {
+	isMeasuredWait := f.IsThreshold() && !f.Metric().Is(metrics.Derived) && f.DependsOnSpeed() && !f.AboutColdStart()
+	return isMeasuredWait || f.IsIncident(results.Aborted)
 }
 
 // caveats returns what could reverse a decision that rests on this particular run.
@@ -198,9 +237,9 @@ func (r checkBuilder) describePromise() string {
 	return text + "."
 }
 
-// describeExpectation is the short form of describePromise, for the answer of a WARN.
+// describeExpectation is the short form of describePromise for the answer of a WARN. It returns "" for any other.
 func (r checkBuilder) describeExpectation() string {
-	if r.describePromise() == "" || r.ignoresSlowReplacement() {
+	if r.Verdict.Status != results.Warn || r.describePromise() == "" || r.ignoresSlowReplacement() {
 		return ""
 	}
 	promise := results.WarnPromise
@@ -216,8 +255,8 @@ func (r checkBuilder) summaryParts() []page.Part {
 	return slices.Concat(
 		r.gateParts(),
 		catchupParts(&r.Run.Recording),
-		[]page.Part{r.latencyPart(), r.serversPart(), r.capacityPart(), r.otherProblemsPart(), r.passedPart()},
-		[]page.Part{{Charts: r.mainCharts()}, page.BulletList(notesTitle, r.mainNotes()...)})
+		[]page.Part{r.latencyPart(), r.serversPart(), r.situationsPart(r.problemsWithoutLatencyRow())},
+		[]page.Part{page.BulletList(notesTitle, r.mainNotes()...), {Charts: r.mainCharts()}})
 }
 
 // detailParts returns the folded parts.
@@ -245,11 +284,15 @@ func (r checkBuilder) problemParts() (parts []page.Part) {
 	for _, same := range results.GroupBy(r.Verdict.Problems(), statisticKey) {
 		f := same[0]
 		if f.Outcome != evaluate.NotMeasured {
-			title := statusLabel(f.Outcome.Status()) + " " + findingTitle(f)
-			parts = append(parts, page.Part{Status: f.Outcome.Status().String(), Title: title, Lines: r.problemDetails(f)})
+			parts = append(parts, r.problemPart(f))
 		}
 	}
 	return parts
+}
+
+func (r checkBuilder) problemPart(f evaluate.Finding) page.Part {
+	status := f.Outcome.Status()
+	return page.Part{Status: status.String(), Title: statusLabel(status) + " " + findingTitle(f), Lines: r.problemDetails(f)}
 }
 
 // problemDetails returns everything about a finding that did not pass.

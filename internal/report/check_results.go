@@ -118,36 +118,14 @@ func (r checkBuilder) worstOf(m metrics.Metric) *evaluate.Finding {
 	return new(slices.MinFunc(findings, evaluate.BySeverity))
 }
 
-// otherFindings returns the rowFindings that neither the table of latencies nor that of the capacity shows.
-func (r checkBuilder) otherFindings() []evaluate.Finding {
-	return slices.DeleteFunc(r.rowFindings(), func(f evaluate.Finding) bool {
-		return f.Metric().Is(metrics.Operation) || r.usesOf(f.Metric()) != nil
-	})
-}
-
-// otherProblemsPart returns a row for each of the otherFindings that did not pass.
-func (r checkBuilder) otherProblemsPart() page.Part {
-	problems := slices.DeleteFunc(r.otherFindings(), func(f evaluate.Finding) bool { return !f.IsProblem() })
-	slices.SortStableFunc(problems, evaluate.BySeverity)
-	return r.checksTable(otherChecksTitle, problems)
-}
-
-// passedPart counts the otherFindings of a pass. Any other report needs the room for its problems.
-func (r checkBuilder) passedPart() page.Part {
-	passed := slices.DeleteFunc(r.otherFindings(), evaluate.Finding.IsProblem)
-	if len(passed) == 0 || r.Verdict.Status != results.Pass {
-		return page.Part{}
-	}
-	text := page.Passed.Mark() + " " + units.Plural(len(passed), "more check") + " passed."
-	if f := r.worstOf(metrics.Election); f != nil && !f.IsProblem() {
-		text += " A Raft election under load took " + formatObserved(*f) + "."
-	}
-	return page.Part{Text: text, Visibility: page.InFigures}
-}
-
 // allChecksPart returns a row for each check, and for the free space if the workload has a size.
 func (r checkBuilder) allChecksPart() page.Part {
-	p := r.checksTable("All checks", r.rowFindings())
+	p := page.Part{Title: "All checks", Columns: []string{"All checks", "#result", "threshold"}, KeepTogether: true}
+	for _, f := range r.rowFindings() {
+		title, result, threshold := r.checkCells(f)
+		p.Rows = append(p.Rows, []string{title, result, threshold})
+		p.Outcomes = append(p.Outcomes, r.outcomeOf(f))
+	}
 	required, available := evaluate.Space(r.Run)
 	if required > 0 && r.Run.VolumeSize() > 0 && !evaluate.LacksSpace(r.Run) {
 		row := []string{"free space", formatValue(available, units.Bytes), ">= " + formatValue(required, units.Bytes)}
@@ -158,19 +136,12 @@ func (r checkBuilder) allChecksPart() page.Part {
 	return p
 }
 
-// checksTable returns a marked row for each finding.
-func (r checkBuilder) checksTable(title string, findings []evaluate.Finding) page.Part {
-	p := page.Part{Title: title, Columns: []string{title, "#result", "threshold"}, KeepTogether: true}
-	for _, f := range findings {
-		row := []string{findingTitle(f), string(f.Outcome), ""}
-		if f.IsThreshold() {
-			row[1] = formatObserved(f)
-			row[2] = r.formatThresholds(f)
-		}
-		p.Rows = append(p.Rows, row)
-		p.Outcomes = append(p.Outcomes, r.outcomeOf(f))
+// checkCells returns the texts of a finding in the table of all checks.
+func (r checkBuilder) checkCells(f evaluate.Finding) (title, result, threshold string) {
+	if !f.IsThreshold() {
+		return findingTitle(f), string(f.Outcome), ""
 	}
-	return p
+	return findingTitle(f), formatObserved(f), r.formatThresholds(f)
 }
 
 // formatThresholds formats the thresholds on the statistic of f, such as "< 100% (fails at 150%)". It leaves
@@ -195,98 +166,4 @@ func (r checkBuilder) formatThresholds(f evaluate.Finding) string {
 	}
 	failsAt := formatThresholdValue(fail.Metric, fail.Value, fail.BaseUnit())
 	return withDetail(formatThreshold(*warn), "fails at "+failsAt)
-}
-
-// usesOf returns the demands and capacities behind a utilization. It returns nil for any other metric, and if they
-// were not measured.
-func (r checkBuilder) usesOf(m metrics.Metric) []evaluate.Use {
-	if r.Verdict.Demand == nil {
-		return nil
-	}
-	return evaluate.Uses(r.Run, *r.Verdict.Demand, m)
-}
-
-// capacityPart compares what the workload needs with what was measured.
-func (r checkBuilder) capacityPart() page.Part {
-	p := page.Part{
-		Title: "Capacity", Columns: []string{"Capacity", "#needed", "#measured", "#used"}, Visibility: page.InFigures,
-	}
-	for _, m := range []metrics.Metric{metrics.IOPSUtilization, metrics.ThroughputUtilization} {
-		uses := r.usesOf(m)
-		if uses == nil {
-			continue
-		}
-		needed, measured := formatUses(uses)
-		used := evaluate.TotalUtilization(uses)
-		var outcome page.CheckResult
-		if f := r.worstOf(m); f != nil {
-			outcome = r.outcomeOf(*f)
-		}
-		p.Rows = append(p.Rows, []string{m.Title(), needed, measured, formatUtilization(used)})
-		p.Outcomes = append(p.Outcomes, outcome)
-		p.Bars = append(p.Bars, used)
-		if uses[0].Capacity.LimitedByType {
-			p.Columns[2] = "#sustained"
-		}
-	}
-	return p
-}
-
-// formatUses formats the demand and the capacity behind a utilization.
-func formatUses(uses []evaluate.Use) (needed, measured string) {
-	demand, capacity := evaluate.Finding{Uses: uses}.NeededAndMeasured()
-	format := func(x float64) string { return formatValue(x, units.BytesPerSecond) }
-	if uses[0].Capacity.Metric == metrics.WriteIOPS {
-		format = formatCount
-	}
-	measured = format(capacity)
-	if slices.ContainsFunc(uses, func(u evaluate.Use) bool { return u.Capacity.AtLeast }) {
-		measured = "≥ " + measured
-	}
-	return format(demand), measured
-}
-
-// keyMetrics are the metrics of the key figures, if a run has them. The last ones are those of a running cluster.
-var keyMetrics = []metrics.Metric{
-	metrics.IOPSUtilization, metrics.ThroughputUtilization, metrics.Fsync, metrics.Election, metrics.BlockWrite,
-	metrics.PublishAck, metrics.FsyncDelay, metrics.FailedPublishes, metrics.LeadersLost,
-}
-
-// figures returns the first keyMetrics. The most severe problem replaces the last, if it is not among them.
-func (r checkBuilder) figures() (figures []page.Figure) {
-	const maxFigures = 4
-	var findings []evaluate.Finding
-	for _, m := range keyMetrics {
-		if f := r.worstOf(m); f != nil && f.Value != nil && len(findings) < maxFigures {
-			findings = append(findings, *f)
-		}
-	}
-	if problems := r.Verdict.Problems(); len(problems) > 0 && problems[0].IsThreshold() && problems[0].Value != nil {
-		isShown := slices.ContainsFunc(findings, func(f evaluate.Finding) bool { return f.Metric() == problems[0].Metric() })
-		if !isShown {
-			findings = append(findings[:min(len(findings), maxFigures-1)], problems[0])
-		}
-	}
-	for _, f := range findings {
-		figures = append(figures, figureOf(f))
-	}
-	return figures
-}
-
-// figureOf returns the key figure of a threshold that has a value.
-func figureOf(f evaluate.Finding) page.Figure {
-	figure := page.Figure{
-		Name: findingTitle(f), Value: formatObserved(f), Status: f.Outcome.Status().String(),
-		Note: "threshold " + formatThreshold(*f.Threshold),
-	}
-	if margin, known := f.Margin(); known {
-		figure.Fill = new(1 / margin)
-	}
-	if f.Uses != nil {
-		needed, measured := formatUses(f.Uses)
-		figure.Value = formatUtilization(*f.Value)
-		figure.Note = needed + " of " + measured
-		figure.Fill = f.Value
-	}
-	return figure
 }

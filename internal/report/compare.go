@@ -112,7 +112,7 @@ func (c comparisonBuilder) describeProblem(candidate *compare.Candidate) string 
 	var texts []string
 	if candidate.HasResult() && *candidate.Verdict != results.Pass {
 		answer := c.answers[candidate]
-		texts = append(texts, answer.Headline)
+		texts = append(texts, answer.headline())
 		if !candidate.Sustains() {
 			texts = append(texts, answer.Cause)
 		}
@@ -129,7 +129,7 @@ func (c comparisonBuilder) describeProblem(candidate *compare.Candidate) string 
 func (c comparisonBuilder) answerParts() (parts []page.Part) {
 	for _, candidate := range c.Candidates {
 		if answer := c.answers[candidate]; len(answer.lines()) > 0 {
-			lines := append(page.Lines{{Name: formatVerdict(candidate), Value: answer.Headline}}, answer.lines()...)
+			lines := append(page.Lines{{Name: formatVerdict(candidate), Value: answer.headline()}}, answer.lines()...)
 			parts = append(parts, page.Part{Title: "The answer for " + candidate.Name, Lines: lines})
 		}
 	}

@@ -36,7 +36,7 @@ func (c comparisonBuilder) answer() (lines page.Lines) {
 		for _, candidate := range c.gated() {
 			if candidate.Regressed() && candidate.Sustains() && candidate.Problem != nil {
 				answer := c.answers[candidate]
-				lines.Add("Also", withScope(candidate.Name, sentences(answer.Headline, answer.Cause)))
+				lines.Add("Also", withScope(candidate.Name, sentences(answer.headline(), answer.Cause)))
 			}
 		}
 		lines.Add("Trade-off", c.describeTradeOff())
@@ -49,7 +49,7 @@ func (c comparisonBuilder) answer() (lines page.Lines) {
 			lines.Add("Fix", "Check all volumes with the same profile and flags.")
 		}
 	case len(c.Candidates) == 1:
-		lines.Add(label, sentences(regressions, withScope(first.Name, c.answers[first].Headline), first.Reason))
+		lines.Add(label, sentences(regressions, withScope(first.Name, c.answers[first].headline()), first.Reason))
 	case *c.Status > results.Warn: // the command requires every candidate to qualify
 		lines.Add(label, sentences(regressions, withPrefix("Not every volume qualifies: ", unqualified)))
 		lines.Add("Choose", c.describeChoice())
@@ -208,7 +208,8 @@ func (c comparisonBuilder) nameWithProblem(candidates []*compare.Candidate) stri
 	if len(candidates) != 1 {
 		return page.JoinNames(names)
 	}
-	return names[0] + withPrefix(": ", uncapitalize(cmp.Or(c.answers[candidates[0]].Headline, candidates[0].Reason)))
+	answer := c.answers[candidates[0]]
+	return names[0] + withPrefix(": ", cmp.Or(sentences(answer.claim.About(answer.subject.name)), uncapitalize(candidates[0].Reason)))
 }
 
 // baselineConclusion states that a gate against the reference passed, or why the reference is no baseline. Otherwise

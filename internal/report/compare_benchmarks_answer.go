@@ -70,7 +70,7 @@ func (c benchComparisonBuilder) failureParts() (parts []page.Part) {
 	for _, g := range c.Candidates {
 		for _, s := range g.Runs {
 			if f := failureOf(s.Bench); f != nil {
-				parts = append(parts, page.Part{Title: withScope(g.Name, f.Headline), Lines: f.lines()})
+				parts = append(parts, page.Part{Title: withScope(g.Name, f.headline()), Lines: f.lines()})
 			}
 		}
 	}
@@ -92,12 +92,12 @@ func (c benchComparisonBuilder) failures() (failed, unfinished []string) {
 			}
 		}
 	}
-	for _, same := range results.GroupBy(all, func(f failure) string { return f.Headline }) {
+	for _, same := range results.GroupBy(all, func(f failure) string { return f.headline() }) {
 		var names []string
 		for _, f := range same {
 			names = append(names, f.name)
 		}
-		text := withScope(page.JoinNames(unique(names)), same[0].Headline)
+		text := withScope(page.JoinNames(unique(names)), same[0].headline())
 		if same[0].finding.Outcome == evaluate.Failed {
 			failed = append(failed, text)
 		} else {

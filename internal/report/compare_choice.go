@@ -43,7 +43,7 @@ func (c comparisonBuilder) describeChoice() string {
 		return sentences(first.Name, "No other volume is known to be safe and fast enough")
 	}
 	f := leadingProblem(deciding)
-	headline := headlineAbout(second.Name, describe(second.Worst.Run, f).Headline)
+	headline := headlineAbout(second.Name, describe(second.Worst.Run, f))
 	return sentences(first.Name+", because "+headline, compareFinding(f, second, first))
 }
 
@@ -71,8 +71,8 @@ func (c comparisonBuilder) costLines() (lines page.Lines) {
 		subject = first.Name
 	}
 	var texts []string
-	add := func(headline, figures string) {
-		texts = append(texts, sentences(capitalizeUnless(subject, headlineAbout(subject, headline)), figures))
+	add := func(p problem, figures string) {
+		texts = append(texts, sentences(capitalizeUnless(subject, headlineAbout(subject, p)), figures))
 	}
 
 	var worst evaluate.Finding
@@ -83,10 +83,10 @@ func (c comparisonBuilder) costLines() (lines page.Lines) {
 	isWorstAvoidable := avoided != nil && statisticKey(*avoided) == statisticKey(worst)
 	hasCondition := evaluate.Verdict{Findings: first.Findings}.AssumesSeparateBackends()
 	if !isWorstAvoidable && (first.Problem != nil || hasCondition) {
-		add(c.answers[first].Headline, "")
+		add(c.answers[first], "")
 	}
 	if avoided != nil {
-		add(describe(first.Worst.Run, *avoided).Headline, compareFinding(*avoided, first, other))
+		add(describe(first.Worst.Run, *avoided), compareFinding(*avoided, first, other))
 	} else {
 		texts = append(texts, c.describeDrawback(subject))
 	}
@@ -163,30 +163,36 @@ func compareUtilization(subject string, own, other *compare.Candidate, m metrics
 		return inPercent
 	}
 	// The need is measured too, so it can differ by more than the capacity does.
-	_, capacityOfA := evaluate.Finding{Uses: a.Uses}.NeededAndMeasured()
-	_, capacityOfB := evaluate.Finding{Uses: b.Uses}.NeededAndMeasured()
+	neededByA, capacityOfA := evaluate.Finding{Uses: a.Uses}.NeededAndMeasured()
+	neededByB, capacityOfB := evaluate.Finding{Uses: b.Uses}.NeededAndMeasured()
 	if (capacityOfA > capacityOfB) != (a.Value < b.Value) {
 		return inPercent
 	}
-	needed, has := formatUses(a.Uses)
-	neededByOther, otherHas := formatUses(b.Uses)
+	needed := neededByA
 	if b.Value > a.Value {
-		needed = neededByOther
+		needed = neededByB
 	}
-	return fmt.Sprintf("%s has %s%s, while %s has %s and the workload needs %s",
-		subject, has, limitWords[m].unit, other.Name, otherHas, needed)
+	return fmt.Sprintf("%s has %s, while %s has %s and the workload needs %s",
+		subject, formatMeasured(m, capacityOfA, a.Uses), other.Name, formatMeasured(m, capacityOfB, b.Uses), formatCapacity(m, needed))
 }
 
-// headlineAbout returns the headline of a report as a clause about a subject, which is a name or "It".
-func headlineAbout(subject, headline string) string {
-	rest, isAboutVolume := strings.CutPrefix(headline, "This volume ")
-	switch {
-	case isAboutVolume:
-		return subject + " " + rest
-	case subject == "It":
-		return headline
+// formatMeasured formats the capacity behind a utilization, and marks a lower bound.
+func formatMeasured(utilization metrics.Metric, capacity float64, uses []evaluate.Use) string {
+	if slices.ContainsFunc(uses, func(u evaluate.Use) bool { return u.Capacity.AtLeast }) {
+		return "≥ " + formatCapacity(utilization, capacity)
 	}
-	return "on " + subject + ", " + uncapitalize(headline)
+	return formatCapacity(utilization, capacity)
+}
+
+// headlineAbout returns the headline of a problem as a clause about a candidate, which is a name or "It".
+func headlineAbout(candidate string, p problem) string {
+	switch {
+	case p.subject == thisVolume && p.claim.Predicate != "":
+		return p.claim.About(candidate)
+	case candidate == "It":
+		return p.claim.About(p.subject.name)
+	}
+	return "on " + candidate + ", " + p.claim.About(p.subject.name)
 }
 
 // capitalizeUnless capitalizes a sentence unless it begins with a name, whose case must not change.

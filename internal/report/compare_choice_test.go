@@ -36,11 +36,11 @@ func TestChoiceHasItsReasonAndCost(t *testing.T) {
 	r := OfComparison(c)
 	compareGolden(t, "choice.txt", output(t, r, "text"))
 	checkContains(t, outputWith(t, r, "text", quiet),
-		"Choose slow-tail. It has 4,999 IOPS, while low-iops has 601 and the workload needs 647.",
+		"Choose slow-tail. It has 4,999 IOPS, while low-iops has 601 IOPS and the workload needs 647 IOPS.",
 		"But It has slow fsyncs. The fsync p99 is 96.1 ms on slow-tail, against 3.93 ms on low-iops")
 	checkContains(t, output(t, r, "text"), "Also: start-up after a crash")
 	for _, candidate := range c.Candidates {
-		checkContains(t, output(t, r, "text"), candidate.Name+": "+OfCheck(candidate.Worst.Run.Whole()).Answer[0].Value)
+		checkContains(t, output(t, r, "text"), candidate.Name+": "+newCheckBuilder(candidate.Worst.Run).worstProblem().headline())
 	}
 }
 
@@ -166,5 +166,5 @@ func TestRegressionNamesTheOverload(t *testing.T) {
 	t.Parallel()
 	options := compare.Options{Reference: "slow-tail", Gated: true}
 	r := OfComparison(newComparison(t, options, savedGroup(t, slowTailFile), savedGroup(t, lowIOPSFile)))
-	checkContains(t, valueOf(r.Answer, "Also"), "overloaded", "647", "601")
+	checkContains(t, valueOf(r.Answer, "Also"), "too few IOPS", "647", "601")
 }

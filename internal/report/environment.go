@@ -178,7 +178,10 @@ func workloadSummary(w workload.Workload) (lines page.Lines) {
 	}
 	first := w.Streams[0]
 	rate := formatRate(w.Rate())
-	streams := units.Plural(w.StreamCount(), "stream") + " in " + units.Plural(len(w.Streams), "group")
+	streams := units.Plural(w.StreamCount(), "stream")
+	if len(w.Streams) < w.StreamCount() {
+		streams += " in " + units.Plural(len(w.Streams), "group")
+	}
 	if len(w.Streams) == 1 {
 		rate += " of " + formatSize(first.Size)
 		streams = withDetail(units.Plural(first.Count, streamNouns[first.Kind()]), fmt.Sprint("R", first.Replicas))
@@ -187,7 +190,11 @@ func workloadSummary(w workload.Workload) (lines page.Lines) {
 	if w.GetRate() > 0 {
 		parts = append(parts, formatCount(w.GetRate())+" gets/s")
 	}
-	if c := w.Cluster; c != nil {
+	switch c := w.Cluster; {
+	case c == nil:
+	case !slices.ContainsFunc(c.Streams, func(g workload.StreamGroup) bool { return g.Replicas < c.ClusterSize() }):
+		parts = append(parts, fmt.Sprintf("on each of %d servers", c.ClusterSize()))
+	default:
 		parts = append(parts, fmt.Sprintf("on the busiest of %d servers (%s in all)", c.ClusterSize(), formatRate(c.Rate())))
 	}
 	lines.Add("Workload", strings.Join(parts, ", "))

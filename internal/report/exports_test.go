@@ -267,7 +267,7 @@ func TestExportsOfFailedBenchmark(t *testing.T) {
 	}{
 		"I/O error":     {results.VolumeError, "error failed This volume returned an I/O error.", "FAILED/cause=I_O_error"},
 		"hang":          {results.Stalled, "stalled failed This volume hung.", "FAILED/cause=I_O_hang"},
-		"out of memory": {results.OutOfMemory, "out-of-memory inconclusive The benchmark ran out of memory.", "FAILED/cause=out_of_memory"},
+		"out of memory": {results.OutOfMemory, "out-of-memory inconclusive This machine ran out of memory during the run.", "FAILED/cause=out_of_memory"},
 	} {
 		file := sampleFile(t, "bench")
 		file.Bench.Incidents = []results.Incident{{Kind: results.ToolError}, {Kind: tt.incident, Detail: "a\nb: c"}}

@@ -62,6 +62,12 @@ func describeFigures(fix capacity.Fix) (figures, conditions []string) {
 		required := fix.Required.Amounts()
 		figures = []string{formatCount(required.IOPS) + " IOPS", formatValue(required.Throughput, units.BytesPerSecond)}
 	}
+	latencies, conditions := describeLatencies(fix)
+	return append(figures, latencies...), conditions
+}
+
+// describeLatencies is describeFigures without the rates.
+func describeLatencies(fix capacity.Fix) (figures, conditions []string) {
 	switch {
 	case fix.HasMedianFsync:
 		figures = append(figures, "a median fsync that stays under "+units.FormatLatency(fix.MedianFsync)+", as this one's does")
@@ -79,8 +85,8 @@ func describeFigures(fix capacity.Fix) (figures, conditions []string) {
 	return figures, conditions
 }
 
-// describeFasterVolume returns the volume that would remove a finding, with its figures and a cloud volume that has
-// them.
+// describeFasterVolume returns the volume that would remove a finding, with its figures. If the user is known to be on
+// a cloud, it adds a type that has them.
 func describeFasterVolume(run *results.Run, f evaluate.Finding, fix capacity.Fix) string {
 	figures, conditions := describeFigures(fix)
 	hasOwnThreshold := slices.ContainsFunc(fix.Unmodeled, func(unmodeled evaluate.Finding) bool { return unmodeled.Threshold.Custom })
@@ -105,8 +111,10 @@ func describeFasterVolume(run *results.Run, f evaluate.Finding, fix capacity.Fix
 		return text
 	case evaluate.LimitedByInstance(run, f):
 		return text + ", on an instance type whose disk limits are at least that high"
+	case fix.Cloud == "":
+		return text
 	case fix.Volume == nil:
-		return text + ", which is more than any listed cloud volume has"
+		return text + ", which is more than any listed volume of " + fix.Cloud + " has"
 	case fix.IsTestedType:
 		return text + ". This volume's type should deliver that, so check the disk limits of your instance"
 	}

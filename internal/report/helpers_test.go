@@ -26,7 +26,6 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 	}
-	debug.SetGCPercent(400) // thousands of reports make much garbage
 	debug.SetGCPercent(400) // decoding and rendering results makes much garbage
 	os.Exit(m.Run())
 }
@@ -193,8 +192,7 @@ func checkNamed(t *testing.T, r Report, name string) page.Check {
 func marksOf(r Report) map[string]page.CheckResult {
 	marks := map[string]page.CheckResult{}
 	for _, p := range r.Parts {
-		repeatsAnswer := p.Title == otherChecksTitle || p.Title == problemsTitle // and may not fit the screen
-		if p.Visibility == page.Folded && (!repeatsAnswer || r.Interrupted) {
+		if p.Visibility == page.Folded {
 			continue
 		}
 		for i, outcome := range p.Outcomes {

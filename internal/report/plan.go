@@ -246,10 +246,16 @@ func (r planBuilder) parts() []page.Part {
 		search := []page.Part{r.syncPart(), page.BulletList("Notes on the search", r.plan.Notes...)}
 		return slices.Concat(r.summaryParts(), growthParts(r.forecast), search, r.detailParts())
 	}
-	problems := slices.DeleteFunc(r.rowFindings(), func(f evaluate.Finding) bool { return !f.IsProblem() })
+	var problems []problemRow
+	for _, f := range r.problemFindings() {
+		problems = append(problems, problemRow{Finding: f})
+	}
+	situations := r.situationsPart(problems)
+	situations.Title += " at your load"
+	situations.Columns[0] = "At your load"
 	search := []page.Part{
 		{Charts: chartsOf(r.limitChart())}, r.trialsPart(), r.syncPart(),
-		r.checksTable("Problems at your load", problems),
+		situations,
 		page.BulletList("Notes", append(r.mainNotes(), r.plan.Notes...)...),
 	}
 	latencies := r.latencyPart()

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
@@ -13,27 +12,56 @@ import (
 	"storebench/internal/text/units"
 )
 
-// problem is a finding in sentences. Any but the headline may be empty.
+// problem is a finding in sentences. Any but the claim may be empty.
 type problem struct {
-	Headline string `json:"-"`
-	Cause    string `json:"cause,omitempty"`
-	Impact   string `json:"impact,omitempty"`
-	Fix      string `json:"fix,omitempty"`
-	// Also names the other problems of a run, the worst first. Only the problem of an answer has it.
+	claim   evaluate.Claim
+	subject subject
+
+	Cause  string `json:"cause,omitempty"`
+	Impact string `json:"impact,omitempty"`
+	Fix    string `json:"fix,omitempty"`
+	// Also describes the other problems of a run, the worst first. Only the problem of an answer has it.
 	Also []string `json:"also,omitempty"`
 
 	// remedy is Fix without its alternative. Problems that one change removes have the same.
 	remedy string
-	// alsoTitles is the short form of Also.
-	alsoTitles []string
+	// alsoBesideTables replaces Also where tables have the figures, unless it is nil. alsoTitles is shorter still.
+	alsoBesideTables, alsoTitles []string
 }
+
+// subject is what a claim is about. The pronoun follows a clause that has named all that was tested.
+type subject struct{ name, pronoun string }
+
+var (
+	thisVolume   = subject{"this volume", "it"}
+	thisCluster  = subject{"this cluster", "it"}
+	theseVolumes = subject{"these volumes", "they"}
+)
+
+// subjectOf returns what a run has checked.
+func subjectOf(run *results.Run) subject {
+	if run.ChecksCluster() {
+		return thisCluster
+	}
+	return thisVolume
+}
+
+// stating returns the claim of a clause that has its own subject.
+func stating(clause string) evaluate.Claim { return evaluate.Claim{Statement: clause} }
+
+// headline returns the claim as a sentence.
+func (p problem) headline() string { return sentences(capitalize(p.claim.About(p.subject.name))) }
 
 func (p problem) lines() (lines page.Lines) {
 	lines.Add("Cause", p.Cause)
 	lines.Add("Impact", p.Impact)
 	lines.Add("Fix", p.Fix)
+	also := p.Also
+	if p.alsoBesideTables != nil {
+		also = p.alsoBesideTables
+	}
 	name := "Also"
-	for _, text := range p.Also {
+	for _, text := range also {
 		lines.Add(name, text)
 		name = ""
 	}
@@ -57,39 +85,41 @@ func describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 	}
 	cause := describeCause(run, f, problems)
 	p := problem{
-		Headline: check.Problem.Of(run, f),
-		Cause:    sentences(describeObservation(run, f), reason.text, cause.text),
-		Impact:   check.Impact.Of(run, f),
-		Fix:      cmp.Or(cause.fix, reason.fix),
+		claim: check.Problem(run, f), subject: subjectOf(run),
+		Cause:  sentences(describeObservation(run, f), reason.text, cause.text),
+		Impact: check.Impact.Of(run, f),
+		Fix:    cmp.Or(cause.fix, reason.fix),
 	}
 	switch {
 	case f.IsThreshold() && !f.IsFault():
-		p.Headline = "This run does not show whether the " + targetName(run) + " can sustain the workload"
-		onlyThresholdInDoubt := f.Outcome == evaluate.Undecided || f.Threshold.Custom || f.Reason == evaluate.ReducedSize
-		if onlyThresholdInDoubt {
-			p.Headline = fmt.Sprintf("This run does not show whether the %s meets the threshold on %s",
-				targetName(run), findingTitle(f))
-		}
+		p.claim = doubtAbout(run, f)
 		p.Impact = "That is unknown until a run decides this threshold"
 		if f.Reason == evaluate.TooFewSamples && run.StoppedEarly {
 			p.Fix = "use --fail-fast=false"
 		}
 	case f.IsThreshold() && f.Threshold.Custom:
-		p.Headline = fmt.Sprintf("This volume does not meet your threshold %s", f.Threshold)
+		p.claim = evaluate.Claim{Predicate: fmt.Sprintf("does not meet your threshold %s", f.Threshold)}
 		p.Impact = cmp.Or(f.Threshold.Why, "Your own objective is not met")
 	}
 	var alternative string
 	if p.Fix == "" {
 		p.Fix, alternative = usualFix(run, f, problems)
 	}
-	if run.ChecksCluster() {
-		p.Headline = strings.Replace(p.Headline, "This volume", "This cluster", 1)
-	}
-	p.Headline = sentences(p.Headline)
 	p.Impact = sentences(capitalize(p.Impact))
 	p.remedy = sentences(capitalize(p.Fix))
 	p.Fix = sentences(p.remedy, withPrefix("Or ", alternative))
 	return p
+}
+
+// doubtAbout returns the claim for a threshold that a run has not decided.
+func doubtAbout(run *results.Run, f evaluate.Finding) evaluate.Claim {
+	switch {
+	case f.Reason == evaluate.ReducedSize:
+		return stating("this test was too small to qualify the " + targetName(run))
+	case f.Outcome == evaluate.Undecided, f.Threshold.Custom:
+		return stating("it is unknown whether " + findingTitle(f) + " is within its threshold")
+	}
+	return stating("this run does not show whether the " + targetName(run) + " can sustain the workload")
 }
 
 // explanation is a sentence on why a finding has its outcome, and the fix that this calls for. Either may be empty.

@@ -250,7 +250,11 @@ func TestBurstableVolumeNamesEachType(t *testing.T) {
 }
 
 func TestProductOfTheFixHasItsFigures(t *testing.T) {
-	run := sharedFile(t, samplePath("slow")).Check
+	run := runtest.ReadFile(t, samplePath("slow")).Check
+	if fix := valueOf(OfCheck(run).Answer, "Fix"); strings.Contains(fix, "such as") {
+		t.Errorf("the run is on no cloud, but its Fix names a product: %s", fix)
+	}
+	run.Volumes[0].Host.Platform = system.EC2
 	fix := capacity.FixFor(run.Volumes[0], evaluate.OfCheck(run).Verdict.Problems()[0])
 	checkContains(t, valueOf(OfCheck(run).Answer, "Fix"), describeRates(fix.Required.Amounts()), volumeName(*fix.Volume))
 	if v, required := fix.Volume, fix.Required.Amounts(); v.IOPS < required.IOPS || v.Throughput < required.Throughput {

@@ -166,7 +166,7 @@ func (r checkBuilder) addOutcomes(m *export.Metrics) {
 		}
 		s := outcomeSample{findingKey: statisticKey(f), outcome: r.outcomeOf(f)}
 		if f.IsProblem() && s.outcome != page.Skipped {
-			s.problem = describe(r.Run, f).Headline
+			s.problem = describe(r.Run, f).headline()
 		}
 		s.addTo(m)
 	}
@@ -188,7 +188,7 @@ func addGate(m *export.Metrics, run *results.Run) {
 		s.outcome = page.Skipped
 	case g.Status != results.Pass:
 		f := evaluate.Finding{Rule: evaluate.RuleRegression, Outcome: evaluate.Outcome(s.outcome)}
-		s.problem = sentences(f.Check().Problem.Of(run, f))
+		s.problem = problem{claim: f.Check().Problem(run, f), subject: subjectOf(run)}.headline()
 	}
 	s.addTo(m)
 	for _, c := range g.Changes {
@@ -219,7 +219,7 @@ func (r benchBuilder) metrics() export.Metrics {
 	failure := failureOf(r.Bench)
 	m.Add(benchFailedGauge, nil, oneIf(failure != nil))
 	if failure != nil {
-		outcomeSample{statisticKey(failure.finding), outcomes[failure.finding.Outcome], failure.Headline}.addTo(&m)
+		outcomeSample{statisticKey(failure.finding), outcomes[failure.finding.Outcome], failure.headline()}.addTo(&m)
 	}
 	for _, t := range r.tables {
 		for _, row := range t.Rows {

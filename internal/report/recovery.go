@@ -111,14 +111,17 @@ podTemplate:
     spec: {terminationGracePeriodSeconds: %d}`, pod.GoMemLimit/mib, math.Ceil(pod.MemoryLimit/mib), pod.FailureThreshold, pod.GracePeriod)
 }
 
-// memoryFix returns the fix for too little memory. A faster volume takes more, so it includes the one that removes the
-// other problems.
+// memoryFix returns the fix for too little memory. A faster volume takes more, so it allows for the one that removes the
+// other problems. If f is the worst problem, it asks for that volume too.
 func memoryFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) string {
 	forVolume := slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joinsVolumeFix(run, p) })
 	if len(forVolume) == 0 {
 		return evaluate.FixOf(run, f)
 	}
 	memory := evaluate.MemoryFix(run, f, capacity.FixFor(run, forVolume...).Required.Throughput.Required)
+	if problems[0].Rule != evaluate.RuleMemory {
+		return memory
+	}
 	volume, _ := usualFix(run, forVolume[0], problems)
 	if memory == evaluate.FixOf(run, f) {
 		return memory + ". Also " + volume

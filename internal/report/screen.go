@@ -11,27 +11,39 @@ import (
 // screenHeight is the number of lines that the text of a report should not exceed, at 80 columns.
 const screenHeight = 30
 
-// The titles of the parts that fitScreen may fold.
+// The titles of the parts that fitScreen may leave to -v.
 const (
-	otherChecksTitle = "Other checks"
-	problemsTitle    = "Problems"
-	changesTitle     = "Changes from the baseline"
-	notesTitle       = "Notes"
+	changesTitle = "Changes from the baseline"
+	notesTitle   = "Notes"
 )
 
-// fitScreen folds parts of a check with problems until its text fits the screen: first the tables that the answer
-// repeats, and then the notes.
+// fitScreen shortens the text of a check with problems until it fits the screen. It first leaves out the changes that the
+// answer repeats, then the notes, and then the situations that passed.
 func fitScreen(p *page.Page) {
-	if p.Status == results.Pass.String() {
-		return
+	isTooLong := func() bool { return p.Status != results.Pass.String() && p.Height() > screenHeight }
+	find := func(title string) int {
+		return slices.IndexFunc(p.Parts, func(part page.Part) bool { return strings.HasPrefix(part.Title, title) && !part.Empty() })
 	}
-	for _, title := range []string{otherChecksTitle, problemsTitle, changesTitle, notesTitle} {
-		i := slices.IndexFunc(p.Parts, func(part page.Part) bool { return part.Title == title && !part.Empty() })
-		if i >= 0 && p.Height() > screenHeight {
-			p.Parts[i].Visibility = page.Folded
-			if title == notesTitle {
-				p.More = strings.Replace(p.More, "For ", "For the notes, ", 1)
-			}
+	if i := find(changesTitle); i >= 0 && isTooLong() {
+		p.Parts[i].Visibility = page.Verbose
+	}
+	if i := find(notesTitle); i >= 0 && isTooLong() {
+		p.Parts[i].Visibility = page.Verbose
+		p.More = "For the notes, all checks and what was not tested, add -v."
+	}
+	if i := find(situationsTitle); i >= 0 && isTooLong() {
+		p.Parts[i].Abridged = new(withoutPassedSituations(p.Parts[i]))
+	}
+}
+
+// withoutPassedSituations returns the rows of the table of situations that have the steady load or a problem.
+func withoutPassedSituations(all page.Part) page.Part {
+	p := page.Part{Title: all.Title, Columns: all.Columns, KeepTogether: true, Visibility: all.Visibility}
+	for i, row := range all.Rows {
+		isSteady := row[0] == steadyLoad || row[0] == ""
+		if isSteady || all.Outcomes[i] != page.Passed && all.Outcomes[i] != "" {
+			addSituationRow(&p, all.Outcomes[i], all.Bars[i], all.Remarks[i], row...)
 		}
 	}
+	return p
 }

@@ -1,7 +1,7 @@
 package report
 
 // This file builds the report of several volumes that were tested together. It is that of the worst volume, with a row
-// for each volume, and with an answer that speaks of all of them.
+// for each volume, and with an answer and details that cover all of them.
 
 import (
 	"cmp"
@@ -14,7 +14,9 @@ import (
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
+	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/text/units"
 )
 
 // volumesBuilder builds the report of a check of several volumes.
@@ -33,6 +35,7 @@ func newVolumesBuilder(check *results.Check) volumesBuilder {
 		worst:    builderOf(worst.Run, worst.Verdict),
 		combined: evaluate.CombinedCapacities(check),
 	}
+	r.worst.situations = capacity.SituationsOf(volumes, r.combined)
 	for _, v := range volumes {
 		r.volumes = append(r.volumes, checkBuilder{Run: v.Run.WithoutGate(), Verdict: v.Verdict})
 	}
@@ -48,7 +51,6 @@ func ofVolumes(check *results.Check) Report {
 	p.Scope[0] = page.Line{Name: "Tested", Value: r.describeVolumes()}
 	p.Answer = slices.Concat(p.Answer, r.backendLines(), sentenceLines("Assumes", r.assumed()))
 	p.Checks = r.checks()
-	p.Figures = r.worst.figures()
 	p.Parts = append(r.summaryParts(), r.detailParts()...)
 	if r.worst.interruptedWithoutFault() {
 		p.Parts = page.Fold(p.Parts...)
@@ -76,40 +78,10 @@ func (r volumesBuilder) describeVolumes() string {
 
 // summaryParts returns the parts that every reader sees.
 func (r volumesBuilder) summaryParts() []page.Part {
-	charts := r.worst.mainCharts()
-	for i := range charts {
-		charts[i].Title += " on " + r.worst.Run.Name
-	}
 	return slices.Concat(
 		r.worst.gateParts(),
-		[]page.Part{r.volumesPart(), r.capacityPart(), r.otherProblemsPart(), {Charts: charts}},
-		[]page.Part{page.BulletList(notesTitle, r.notes(checkBuilder.mainNotes)...)})
-}
-
-// detailParts returns the folded parts, most of which each volume has.
-func (r volumesBuilder) detailParts() (parts []page.Part) {
-	var histograms []page.Part
-	for _, v := range r.volumes {
-		own := append(v.problemParts(), v.latencyPart(), v.allChecksPart(), v.timelinePart(), v.measurementsPart(),
-			page.Part{Title: "More charts", Charts: v.otherCharts()},
-			page.Part{Title: "Volume, machine and settings", Lines: v.environment()})
-		parts = append(parts, titledWith(v.Run.Name, own...)...)
-		histograms = append(histograms, titledWith(v.Run.Name, v.histogramsPart())...)
-	}
-	parts = append(parts,
-		recoveryPart(r.worst.recovery, "these volumes"),
-		r.worst.serverLossPart(),
-		page.BulletList("What was not tested", r.notes(checkBuilder.notTested)...),
-		page.BulletList("More notes", r.notes(checkBuilder.otherNotes)...))
-	return append(page.Fold(parts...), histograms...)
-}
-
-// titledWith adds the name of a volume to the titles of its parts.
-func titledWith(name string, parts ...page.Part) []page.Part {
-	for i := range parts {
-		parts[i].Title += " on " + name
-	}
-	return parts
+		[]page.Part{r.volumesPart(), r.worst.situationsPart(r.problemRows())},
+		[]page.Part{page.BulletList(notesTitle, r.notes(checkBuilder.mainNotes)...), {Charts: r.charts()}})
 }
 
 // notes returns each note of the volumes once, after the names of those that have it unless all do.
@@ -126,10 +98,7 @@ func (r volumesBuilder) notes(notesOf func(checkBuilder) []string) (lines []stri
 		for _, n := range same {
 			names = append(names, n.volume)
 		}
-		if len(names) == len(r.volumes) {
-			names = nil
-		}
-		lines = append(lines, withScope(page.JoinNames(names), same[0].text))
+		lines = append(lines, withScope(r.nameUnlessAll(names), same[0].text))
 	}
 	return lines
 }
@@ -138,24 +107,49 @@ func (r volumesBuilder) notes(notesOf func(checkBuilder) []string) (lines []stri
 func (r volumesBuilder) volumesPart() page.Part {
 	p := page.Part{
 		Title: "Volumes", KeepTogether: true,
-		Columns: []string{"Latency (ms)", "#fsync p99", "#block write max", "#Raft election max"},
+		Columns: []string{"Volumes", "#fsync p99", "#block write max", "#IOPS", "#write MB/s"},
 	}
 	names := r.shortNames()
 	for i, v := range r.volumes {
 		latency := func(m metrics.Metric) formattedPercentiles { return formatPercentiles(v.operationRow(m).percentiles) }
 		p.Rows = append(p.Rows, []string{
-			names[i], latency(metrics.Fsync).p99, latency(metrics.BlockWrite).max, latency(metrics.Election).max,
+			names[i], withMillis(latency(metrics.Fsync).p99), withMillis(latency(metrics.BlockWrite).max),
+			formatRateOf(v.Run, metrics.WriteIOPS), formatRateOf(v.Run, metrics.WriteThroughput),
 		})
 		p.Outcomes = append(p.Outcomes, outcomeOfStatus(v.Verdict.Status))
 	}
 	return p
 }
 
+// withMillis adds the unit to a value of formattedPercentiles.
+func withMillis(latency string) string {
+	if latency == missing {
+		return missing
+	}
+	return latency + " ms"
+}
+
+// formatRateOf formats the IOPS or the MB/s by which a run is judged, without the unit.
+func formatRateOf(run *results.Run, m metrics.Metric) string {
+	c := evaluate.SustainedCapacityOf(run, m)
+	text := formatCount(c.Value)
+	if m.Unit() == units.BytesPerSecond {
+		text = units.Number(c.Value / 1e6)
+	}
+	switch {
+	case c.Value == 0:
+		return missing
+	case c.AtLeast:
+		return "≥ " + text
+	}
+	return text
+}
+
 // shortNames returns names of the volumes that fit a row of the terminal, or the full ones if those would be alike.
 func (r volumesBuilder) shortNames() []string {
 	var full, short []string
 	for _, v := range r.volumes {
-		full, short = append(full, v.Run.Name), append(short, endOfPath(v.Run.Name, 26))
+		full, short = append(full, v.Run.Name), append(short, endOfPath(v.Run.Name, 24))
 	}
 	if len(unique(short)) < len(short) {
 		return full
@@ -163,87 +157,37 @@ func (r volumesBuilder) shortNames() []string {
 	return short
 }
 
-// capacityPart compares what all volumes need with what they have. Each volume is judged by its own part, so one whose
-// problem the total does not show gets a row too.
-func (r volumesBuilder) capacityPart() page.Part {
-	p := page.Part{Title: "Capacity", Columns: []string{"Capacity", "#needed by all", "#one alone", "#all together", "#used"}}
-	add := func(name string, m metrics.Metric, c evaluate.VolumeCapacity, outcome page.CheckResult) {
-		p.Rows = append(p.Rows, []string{
-			name, formatCapacity(m, c.Needed, false), formatCapacity(m, c.Alone, c.AloneAtLeast),
-			formatCapacity(m, c.Together, c.TogetherAtLeast), formatUtilization(c.Utilization()),
-		})
-		p.Outcomes = append(p.Outcomes, outcome)
-		p.Bars = append(p.Bars, c.Utilization())
-	}
-	for _, c := range r.combined {
-		total := len(p.Rows)
-		add(c.Metric.Title(), c.Metric, c.VolumeCapacity, "")
-		var inTotal []evaluate.Finding
-		for i, v := range r.volumes {
-			f := v.worstOf(c.Metric)
-			switch {
-			case f == nil:
-			case f.IsProblem() && f.Threshold.Passes(c.Utilization()), slices.Contains(c.Slower, v.Run.Name):
-				add("of that, "+v.Run.Name, c.Metric, c.Volumes[i], v.outcomeOf(*f))
-			default:
-				inTotal = append(inTotal, *f)
-			}
-		}
-		if inTotal != nil {
-			p.Outcomes[total] = r.worst.outcomeOf(slices.MinFunc(inTotal, evaluate.BySeverity))
-		}
-	}
-	if r.combined != nil && r.worst.Verdict.Demand == nil {
-		p.Footnote = "The run ended before the workload, so its needs are calculated."
-	}
-	return p
-}
-
-// formatCapacity formats the IOPS or the throughput behind a utilization.
-func formatCapacity(utilization metrics.Metric, value float64, atLeast bool) string {
-	text := formatCount(value)
+// formatCapacity formats the IOPS or the throughput behind a utilization, with its unit.
+func formatCapacity(utilization metrics.Metric, value float64) string {
 	if utilization == metrics.ThroughputUtilization {
-		text = formatValue(value, metrics.WriteThroughput.Unit())
+		return formatValue(value, units.BytesPerSecond)
 	}
-	if atLeast {
-		return "≥ " + text
-	}
-	return text
+	return formatCount(value) + " IOPS"
 }
 
-// otherProblemsPart returns a row for each check that a volume did not pass, with the worst result of any volume. It
-// leaves out those in the table of the capacity.
-func (r volumesBuilder) otherProblemsPart() page.Part {
-	type problem struct {
-		evaluate.Finding
-		volume checkBuilder
-	}
-	var problems []problem
+// problemsOfAll returns the problems of all volumes and of the gate in groups of one check and scope, the worst first.
+func (r volumesBuilder) problemsOfAll() [][]otherProblem {
+	var problems []otherProblem
 	for _, v := range r.volumes {
-		for _, f := range v.rowFindings() {
-			hasRow := slices.ContainsFunc(r.combined, func(c evaluate.CombinedCapacity) bool { return c.Metric == f.Metric() })
-			if f.IsProblem() && !hasRow && r.worst.outcomeOf(f) != page.Skipped && !r.lostEarly(f) {
-				problems = append(problems, problem{f, v})
+		if v.Run.Name == r.worst.Run.Name {
+			v = r.worst
+		}
+		for _, f := range v.problemFindings() {
+			if r.worst.outcomeOf(f) != page.Skipped && !r.lostEarly(f) {
+				problems = append(problems, otherProblem{Finding: f, volume: v})
 			}
 		}
 	}
-	slices.SortStableFunc(problems, func(a, b problem) int { return evaluate.BySeverity(a.Finding, b.Finding) })
-	p := page.Part{Title: problemsTitle, Columns: []string{problemsTitle, "#worst", "threshold", "on"}, KeepTogether: true}
-	type rowKey struct {
-		findingKey
-		measured bool
+	slices.SortStableFunc(problems, func(a, b otherProblem) int { return evaluate.BySeverity(a.Finding, b.Finding) })
+	return results.GroupBy(problems, func(o otherProblem) findingKey { return statisticKey(o.Finding) })
+}
+
+// problemRows returns a row for each check that a volume did not pass, with the worst result of any volume.
+func (r volumesBuilder) problemRows() (rows []problemRow) {
+	for _, same := range r.problemsOfAll() {
+		rows = append(rows, problemRow{same[0].Finding, withPrefix("on ", whereIs(same, len(r.volumes)))})
 	}
-	for _, same := range results.GroupBy(problems, func(p problem) rowKey { return rowKey{statisticKey(p.Finding), p.Value != nil} }) {
-		worst := same[0]
-		table := worst.volume.checksTable("", []evaluate.Finding{worst.Finding})
-		where := worst.volume.Run.Name
-		if len(same) > 1 {
-			where = fmt.Sprintf("%d volumes", len(same))
-		}
-		p.Rows = append(p.Rows, append(table.Rows[0], where))
-		p.Outcomes = append(p.Outcomes, table.Outcomes...)
-	}
-	return p
+	return rows
 }
 
 // lostEarly reports whether f lacks its data only because the loss of a host has ended the run.

@@ -5,7 +5,6 @@ package report
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
@@ -16,9 +15,9 @@ import (
 )
 
 // limitWords has the name of the resource behind each utilization, and the words for a lack of it.
-var limitWords = map[metrics.Metric]struct{ name, lack, unit string }{
-	metrics.IOPSUtilization:       {"IOPS", "too few IOPS", " IOPS"},
-	metrics.ThroughputUtilization: {"throughput", "too little throughput", ""},
+var limitWords = map[metrics.Metric]struct{ name, lack string }{
+	metrics.IOPSUtilization:       {"IOPS", "too few IOPS"},
+	metrics.ThroughputUtilization: {"throughput", "too little throughput"},
 }
 
 // answer describes what decides the verdict, and names the other problems of all volumes.
@@ -34,7 +33,7 @@ func (r volumesBuilder) answer() problem {
 func (r volumesBuilder) otherProblems(leading evaluate.Finding) []otherProblem {
 	_, blamesSharedLimit := r.describeSharedLimit(leading)
 	var covered evaluate.Finding
-	if blamesSharedLimit || r.allHave(leading) {
+	if blamesSharedLimit || r.allHave(leading) || !isAboutOneVolume(leading) {
 		covered = leading
 	}
 	others := r.worst.otherProblems(leading)
@@ -48,19 +47,23 @@ func (r volumesBuilder) otherProblems(leading evaluate.Finding) []otherProblem {
 	})
 	slices.SortStableFunc(others, func(a, b otherProblem) int { return evaluate.BySeverity(a.Finding, b.Finding) })
 	for i, o := range others {
-		others[i].isFixed = blamesSharedLimit && capacity.SharedShortages(o.volume.Run, o.Finding, r.combined) != nil
+		others[i].isFixed = blamesSharedLimit && joinsVolumeFix(o.volume.Run, o.Finding) && r.isFixedWithPool(o, leading)
 	}
 	return others
+}
+
+// isFixedWithPool reports whether the fix for the shared limit behind leading covers another problem.
+func (r volumesBuilder) isFixedWithPool(o otherProblem, leading evaluate.Finding) bool {
+	sharedBy := capacity.SharedShortages(r.worst.Run, leading, r.combined)[0].SharedBy
+	isAlike := func(f evaluate.Finding) bool { return f.IsFault() && f.ID() == o.ID() }
+	worstHasIt := slices.ContainsFunc(r.worst.Verdict.Findings, isAlike)
+	return slices.Contains(sharedBy, o.volume.Run.Name) && worstHasIt || capacity.SharedShortages(o.volume.Run, o.Finding, r.combined) != nil
 }
 
 // headlineProblem describes a shared limit, or else the problem of the worst volume.
 func (r volumesBuilder) headlineProblem() problem {
 	p := r.worst.headlineProblem()
-	switch {
-	case r.worst.Verdict.Status == results.Pass:
-		return problem{Headline: "These volumes can sustain the workload together."}
-	case r.worst.lacksEvidence():
-		p.Headline = strings.Replace(p.Headline, "this volume", "these volumes", 1)
+	if r.worst.Verdict.Status == results.Pass || r.worst.lacksEvidence() {
 		return p
 	}
 	leading := r.worst.leadingFinding()
@@ -68,20 +71,18 @@ func (r volumesBuilder) headlineProblem() problem {
 		shared.Impact = p.Impact
 		return shared
 	}
-	subject := "The volume " + r.worst.Run.Name
+	name := r.worst.Run.Name
 	switch {
-	case leading.Rule == evaluate.RuleRegression:
-		subject = "This set of volumes"
+	case !isAboutOneVolume(leading):
+		p.subject = subject{"this set of volumes", "the set"}
 	case r.allHave(leading):
-		subject = "Each of these volumes"
-		p.Cause = withPrefix("On "+r.worst.Run.Name+": ", p.Cause)
-	case !strings.HasPrefix(p.Headline, "This volume"):
-		p.Cause = withPrefix("On "+r.worst.Run.Name+": ", p.Cause)
+		p.subject = subject{"each of these volumes", "each"}
+		p.Cause = withPrefix("On "+name+": ", p.Cause)
+	case p.claim.Predicate == "":
+		p.Cause = withPrefix("On "+name+": ", p.Cause)
+	default:
+		p.subject = subject{"the volume " + name, name}
 	}
-	if rest, found := strings.CutPrefix(p.Headline, "This volume's "); found {
-		p.Headline = "On " + uncapitalize(subject) + ", " + rest
-	}
-	p.Headline = strings.Replace(p.Headline, "This volume", subject, 1)
 	return p
 }
 
@@ -99,59 +100,104 @@ func (r volumesBuilder) describeSharedLimit(f evaluate.Finding) (_ problem, expl
 	if len(short) == 0 {
 		return problem{}, false
 	}
-	var lacks, causes, required, requiredOfEach []string
-	for _, s := range short {
-		words := limitWords[s.Metric]
-		format := func(value float64) string { return formatCapacity(s.Metric, value, false) }
-		lacks = append(lacks, words.lack)
-		required = append(required, format(s.Required)+words.unit)
-		requiredOfEach = append(requiredOfEach, format(s.RequiredAlone)+words.unit)
-		causes = append(causes, fmt.Sprintf("One volume alone has %s%s. All %d together have %s, and need %s",
-			format(s.Shared.Alone), words.unit, len(s.SharedBy), format(s.Shared.Together), format(s.Shared.Needed)))
+	blamed := short
+	row := r.worst.situations.Of(f)
+	isOfRow := func(s capacity.SharedShortage) bool { return row != nil && s.Metric == row.Kind.Utilization() }
+	if i := slices.IndexFunc(short, isOfRow); i >= 0 {
+		blamed = short[i : i+1]
 	}
-	// Unless the need exceeds the capacity, the sentences above do not show the problem.
-	if f.Metric() == metrics.WritebackWait {
-		causes = append(causes, "A stream waits for "+describeResult(f)+" when Linux writes back the data of all servers at once")
-	} else if !f.IsOverload() {
-		causes = append(causes, capitalize(findingTitle(f))+": "+describeResult(f))
+	var lacks []string
+	for _, s := range blamed {
+		lacks = append(lacks, limitWords[s.Metric].lack)
 	}
-	sharedBy := short[0].SharedBy
 	lack := page.JoinNames(lacks)
-	if f.Outcome == evaluate.Warned {
+	switch {
+	case row != nil && !row.Kind.IsSteady():
+		lack += " " + situationPhrases[row.Kind]
+	case f.Outcome == evaluate.Warned:
 		lack += " to spare"
+	default:
+		lack += " for the workload"
 	}
 	return problem{
-		Headline: fmt.Sprintf("%s share a limit, and have %s for %d servers.", r.subjectOf(sharedBy), lack, len(sharedBy)),
-		Cause:    sentences(causes...),
-		Fix: fmt.Sprintf("Give the backend %s for these volumes, or give each server its own disks with %s.",
-			page.JoinNames(required), page.JoinNames(requiredOfEach)),
+		claim:   evaluate.Claim{Predicate: "share a limit, and have " + lack},
+		subject: r.subjectOf(short[0].SharedBy),
+		Cause:   describeSharedCause(f, row, blamed[0]),
+		Fix:     r.describeSharedFix(f, short),
 	}, true
 }
 
-// subjectOf returns the subject of a sentence about the volumes with some names.
-func (r volumesBuilder) subjectOf(names []string) string {
-	if len(names) == len(r.volumes) {
-		return "These volumes"
-	}
-	return "The volumes " + page.JoinNames(names)
+// situationPhrases complete a clause such as "have too little throughput".
+var situationPhrases = map[capacity.SituationKind]string{
+	capacity.WritebackBurst: "for bursts of writes",
+	capacity.Failover:       "for a failover",
+	capacity.Replacement:    "to replace a server",
 }
 
-// backendLines say whether the volumes share a limit, and whether one is slower than the others.
+// describeSharedCause compares what volumes have together with their need, and with what one has alone. row is the
+// situation of f, or nil.
+func describeSharedCause(f evaluate.Finding, row *capacity.Situation, s capacity.SharedShortage) string {
+	factor := formatFactor(s.Shared.Together / s.Shared.Alone)
+	if row == nil || row.Has == 0 || row.Kind.Utilization() != s.Metric {
+		shared := fmt.Sprintf("Together they have only %s the %s of one alone", factor, limitWords[s.Metric].name)
+		return sentences(describeExceeded(f), shared)
+	}
+	needs, has := formatAmount(row.Kind, row.Needs), formatAmount(row.Kind, row.Has)
+	text := fmt.Sprintf("They need %s, and have %s, only %s what one has alone", needs, has, factor)
+	if row.Used() < 1 {
+		return sentences(text, "Bursts need more than the rest")
+	}
+	return sentences(text)
+}
+
+// describeSharedFix returns what removes f, and the other problems of the worst volume that a faster one can remove.
+func (r volumesBuilder) describeSharedFix(f evaluate.Finding, short []capacity.SharedShortage) string {
+	var required, requiredOfEach []string
+	for _, s := range short {
+		required = append(required, formatCapacity(s.Metric, s.Required))
+		requiredOfEach = append(requiredOfEach, formatCapacity(s.Metric, s.RequiredAlone))
+	}
+	rates := fmt.Sprintf("Give the backend %s, or each server its own disks with %s",
+		page.JoinNames(required), page.JoinNames(requiredOfEach))
+	run := r.worst.Run
+	latencies, conditions := describeLatencies(capacity.FixFor(run, fixedTogether(run, f, r.worst.Verdict.Problems())...))
+	return sentences(rates, withPrefix("Both need ", page.JoinNames(latencies)), withPrefix("Make sure that ", page.JoinNames(conditions)))
+}
+
+// subjectOf returns the subject of a sentence about the volumes with some names.
+func (r volumesBuilder) subjectOf(names []string) subject {
+	if len(names) == len(r.volumes) {
+		return theseVolumes
+	}
+	return subject{"the volumes " + page.JoinNames(names), page.JoinNames(names)}
+}
+
+// backendLines say whether the volumes share a limit, unless the headline does, and whether one is slower than the others.
 func (r volumesBuilder) backendLines() (lines page.Lines) {
 	byLimit := map[evaluate.Sharing][]string{}
+	_, headlineSaysShared := r.describeSharedLimit(r.worst.leadingFinding())
 	var particular []string
 	for _, c := range r.combined {
 		name := limitWords[c.Metric].name
 		switch {
+		case c.Limit == evaluate.SharedLimit && headlineSaysShared:
 		case c.Limit == evaluate.SharedLimit && len(c.SharedBy) < len(r.volumes):
-			particular = append(particular, r.subjectOf(c.SharedBy)+" share a limit on "+name)
+			particular = append(particular, capitalize(r.subjectOf(c.SharedBy).name)+" share a limit on "+name)
 		case c.Limit == evaluate.SharingUnknown && !c.TogetherAtLeast:
 			particular = append(particular, "Only one volume lost "+name+" while the others were busy, so it is unknown whether they share that")
 		default:
 			byLimit[c.Limit] = append(byLimit[c.Limit], name)
 		}
-		for _, volume := range c.Slower {
-			particular = append(particular, fmt.Sprintf("%s has much lower %s than the others, even alone", volume, name))
+	}
+	for _, v := range r.volumes {
+		var lower []string
+		for _, c := range r.combined {
+			if slices.Contains(c.Slower, v.Run.Name) {
+				lower = append(lower, limitWords[c.Metric].name)
+			}
+		}
+		if lower != nil {
+			particular = append(particular, v.Run.Name+" has much lower "+page.JoinNames(lower)+" than the others, even alone")
 		}
 	}
 	var texts []string

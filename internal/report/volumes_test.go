@@ -38,8 +38,8 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 		want []string
 	}{
 		"shared": {poolRun(t), []string{
-			"FAIL These volumes share a limit, and have too few IOPS for 3 servers.",
-			"One volume alone has 600 IOPS. All 3 together have 600, and need 1,200.", "Give the backend",
+			"FAIL These volumes share a limit, and have too few IOPS for the workload.",
+			"They need 1,200 IOPS, and have 600 IOPS, only 1.00× what one has alone.", "Give the backend",
 		}},
 		"one slow": {unevenRun(t), []string{
 			"FAIL The volume nats-2:/data is overloaded", "nats-2:/data has much lower IOPS than the others",

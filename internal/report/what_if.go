@@ -34,7 +34,7 @@ func OfWhatIf(check *results.Check, req capacity.Request, assumptions []string) 
 	worst := r.worstProblem()
 	summary := r.summary(worst)
 	report := OfPage(r.page(worst), summary, r.Status)
-	report.Checks[0].Message = worst.Headline
+	report.Checks[0].Message = worst.headline()
 	if r.Forecast.Status() == results.Warn { // --fail-on warn must see that behind an unknown answer
 		report.Checks = append(report.Checks, page.Check{Group: report.Title, Name: "runs out", Outcome: page.Warned})
 	}
@@ -48,8 +48,8 @@ func OfWhatIf(check *results.Check, req capacity.Request, assumptions []string) 
 func (r whatIfBuilder) page(worst problem) page.Page {
 	p := page.Page{
 		Title: "Capacity for another load", Stamp: stamp(r.check.Recording(), natsServerOf(r.Checked)),
-		Scope: r.scope(), Status: r.Status.String(),
-		Answer: append(page.Lines{{Name: r.label(), Value: worst.Headline}}, worst.lines()...),
+		Scope: r.scope(), Status: r.Status.String(), Ticket: true,
+		Answer: append(page.Lines{{Name: r.label(), Value: worst.headline()}}, worst.lines()...),
 		More:   "For each need, the restart times and the Helm values, add -v.",
 	}
 	if r.Status <= results.Warn {
@@ -59,7 +59,7 @@ func (r whatIfBuilder) page(worst problem) page.Page {
 	p.Answer = append(p.Answer, sentenceLines("Assumes", r.assumptions)...)
 	input := page.Part{Title: "The other load", Lines: workloadLines(r.Changed.Workload)}
 	p.Parts = slices.Concat(
-		[]page.Part{r.comparisonPart()}, growthPartsOf(r.Forecast, "measured volume"),
+		[]page.Part{r.situationsPart()}, growthPartsOf(r.Forecast, "measured volume"),
 		page.Fold(r.needsPart(), recoveryPart(r.Recovery, "this volume"), input))
 	return p
 }
@@ -130,45 +130,102 @@ var comparedQuantities = []comparedQuantity{
 	},
 }
 
-// comparisonPart has what the volume offers, and what each load requires.
-func (r whatIfBuilder) comparisonPart() page.Part {
-	p := page.Part{
-		Columns: []string{"Each server", "#volume has", "#checked load needs", "#other load needs"}, KeepTogether: true,
-		Footnote: "The needs come from a model. They cover bursts, a failover and a replacement, with a margin of 25%.",
+// situationOfPurpose names the needs that are rows of a check's table of situations.
+var situationOfPurpose = map[capacity.Purpose]capacity.SituationKind{
+	capacity.ForSteadyLoad:  capacity.SteadyIOPS,
+	capacity.ForWriteback:   capacity.WritebackBurst,
+	capacity.ForElection:    capacity.Failover,
+	capacity.ForReplacement: capacity.Replacement,
+}
+
+// comparedNeed is a row of the table of situations.
+type comparedNeed struct {
+	comparedQuantity
+	purpose capacity.Purpose
+}
+
+// comparedNeeds returns the needs of the situations, and then any other need that decides a quantity.
+func (r whatIfBuilder) comparedNeeds() []comparedNeed {
+	iops, throughput := comparedQuantities[0], comparedQuantities[1]
+	needs := []comparedNeed{
+		{iops, capacity.ForSteadyLoad}, {throughput, capacity.ForSteadyLoad}, {throughput, capacity.ForWriteback},
+		{iops, capacity.ForElection}, {throughput, capacity.ForReplacement},
 	}
-	var isProven bool
 	for _, q := range comparedQuantities {
-		before, after := q.of(r.Before).Required, q.of(r.After).Required
-		if before == 0 && after == 0 {
-			continue
+		decides := comparedNeed{q, q.of(r.After).DecidedBy}
+		if !slices.ContainsFunc(needs, func(n comparedNeed) bool { return n.resource == q.resource && n.purpose == decides.purpose }) {
+			needs = append(needs, decides)
 		}
-		unit := quantityUnits[q.quantity]
-		name := q.name
-		if unit.name != name {
-			name = withDetail(name, unit.name)
-		}
-		has := unit.number(q.amount(r.Volume))
-		if slices.Contains(r.LowerBounds, q.resource) {
-			has = "≥ " + has
-		}
-		p.Rows = append(p.Rows, []string{name, has, unit.number(before), unit.number(after)})
-		p.Outcomes = append(p.Outcomes, r.outcomeOf(q))
-		isRate := q.resource == capacity.IOPS || q.resource == capacity.Throughput
-		isProven = isProven || isRate && r.outcomeOf(q) == page.Passed && after > q.amount(r.Volume)
 	}
-	if isProven {
-		p.Footnote += " This load needs no margin, because it needs no more than the one that has passed."
+	return slices.DeleteFunc(needs, func(n comparedNeed) bool { return n.of(r.After).Of(n.purpose) == 0 })
+}
+
+// title returns the name of the row.
+func (n comparedNeed) title() string {
+	kind, isSituation := situationOfPurpose[n.purpose]
+	switch {
+	case n.resource == capacity.FsyncLatency, n.resource == capacity.Space:
+		return n.name
+	case n.purpose == capacity.ForThroughput:
+		return "IOPS for that throughput"
+	case isSituation:
+		return situationNames[kind]
+	}
+	return n.purpose.Name()
+}
+
+// used returns the fraction of what the volume has that an amount takes, or 0 if either is unknown.
+func (n comparedNeed) used(amount, has float64) float64 {
+	switch {
+	case amount == 0 || has == 0:
+		return 0
+	case n.resource == capacity.FsyncLatency:
+		return has / amount
+	}
+	return amount / has
+}
+
+// situationsPart has the part of the volume that each load uses in each situation.
+func (r whatIfBuilder) situationsPart() page.Part {
+	p := page.Part{
+		Title: situationsTitle + " on each server", Columns: []string{"Situation", "#checked", "#what if", "#needs", "#has"}, KeepTogether: true,
+		Footnote: "A model gives the needs of both loads, so a load fits only with a 25% margin.",
+	}
+	for _, n := range r.comparedNeeds() {
+		unit := quantityUnits[n.quantity]
+		has := n.amount(r.Volume)
+		before, after := n.of(r.Before).WithoutMargin(n.purpose, n.resource), n.of(r.After).WithoutMargin(n.purpose, n.resource)
+		offered := unit.number(has)
+		if slices.Contains(r.LowerBounds, n.resource) {
+			offered = "≥ " + offered
+		}
+		outcome := r.outcomeOf(n)
+		var remark string
+		switch {
+		case outcome == page.Failed && n.used(after, has) <= 1:
+			remark = "no margin"
+		case outcome == page.Passed && n.used(n.of(r.After).Of(n.purpose), has) > 1:
+			remark = "has passed"
+		}
+		p.Rows = append(p.Rows, []string{
+			n.title(), formatKnownUtilization(n.used(before, has)), formatKnownUtilization(n.used(after, has)), unit.amount(after), offered,
+		})
+		p.Outcomes = append(p.Outcomes, outcome)
+		p.Remarks = append(p.Remarks, remark)
 	}
 	return p
 }
 
 // outcomeOf returns the mark of a row.
-func (r whatIfBuilder) outcomeOf(q comparedQuantity) page.CheckResult {
-	isAbout := func(s capacity.Shortage) bool { return s.Resource == q.resource }
+func (r whatIfBuilder) outcomeOf(n comparedNeed) page.CheckResult {
+	required := n.of(r.After)
+	exceeds := func(s capacity.Shortage) bool {
+		return s.Resource == n.resource && (n.purpose == required.DecidedBy || n.used(required.Of(n.purpose), s.Offered) > 1)
+	}
 	switch {
-	case slices.ContainsFunc(r.Short, isAbout):
+	case slices.ContainsFunc(r.Short, exceeds):
 		return page.Failed
-	case slices.ContainsFunc(r.MayBeShort, isAbout), q.amount(r.Volume) == 0:
+	case slices.ContainsFunc(r.MayBeShort, exceeds), n.amount(r.Volume) == 0:
 		return page.Inconclusive
 	}
 	return page.Passed

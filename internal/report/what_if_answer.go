@@ -40,7 +40,7 @@ func (r whatIfBuilder) worstProblem() problem {
 	if r.problemDecides() {
 		var also []string
 		if r.Short != nil {
-			also = []string{sentences(p.Headline, p.Fix)}
+			also = []string{sentences(p.headline(), p.Fix)}
 		}
 		p = r.describeFinding(others[0])
 		p.Also = also
@@ -48,7 +48,7 @@ func (r whatIfBuilder) worstProblem() problem {
 	}
 	for _, f := range others {
 		other := r.describeFinding(f)
-		p.Also = append(p.Also, sentences(other.Headline, other.Cause))
+		p.Also = append(p.Also, sentences(other.headline(), other.Cause))
 	}
 	p.Also = slices.Compact(p.Also)
 	return p
@@ -73,32 +73,32 @@ func (r whatIfBuilder) subject() string {
 
 // modelProblem returns what the model says of the other load.
 func (r whatIfBuilder) modelProblem() problem {
-	unknown := "This run does not show whether " + r.subject() + " can take that load."
+	unknown := stating("this run does not show whether " + r.subject() + " can take that load")
 	switch {
 	case r.Short != nil:
 		return r.shortageProblem()
 	case r.Checked.StoppedEarly:
-		return problem{Headline: unknown, Cause: "The check ended at its first failure, so it has not tested everything.", Fix: checkThatLoad}
+		return problem{claim: unknown, Cause: "The check ended at its first failure, so it has not tested everything.", Fix: checkThatLoad}
 	case r.Doubt != "":
 		p := r.doubtProblem()
-		p.Headline = unknown
+		p.claim = unknown
 		return p
 	case r.Missing.Any():
 		p := describeMissing(r.Missing, r.Changed.Workload)
-		p.Headline = unknown
+		p.claim = unknown
 		return p
 	case r.Unmodeled != nil:
 		cause := fmt.Sprintf("The model does not cover your threshold %s. Apart from that, the load fits.", r.Unmodeled[0])
-		return problem{Headline: unknown, Cause: cause, Fix: checkThatLoad}
+		return problem{claim: unknown, Cause: cause, Fix: checkThatLoad}
 	}
-	headline := "By the model, " + r.subject() + " can take that load."
+	headline := "by the model, " + r.subject() + " can take that load."
 	if r.Forecast != nil {
 		headline = sentences(headline, describeRunOut(r.Forecast, "It"))
 		if out := r.Forecast.RunsOut; out != nil && slices.Contains(r.LowerBounds, out.Resource) {
 			headline = sentences(headline, "It may last longer, because the test machine limited the measured rate")
 		}
 	}
-	return problem{Headline: headline}
+	return problem{claim: stating(headline)}
 }
 
 // shortageProblem describes what the other load lacks.
@@ -108,8 +108,8 @@ func (r whatIfBuilder) shortageProblem() problem {
 	if first.Setting != "" { // a limit is not the fault of the volume
 		subject = "the workload"
 	}
-	p := problem{Headline: fmt.Sprintf("By the model, %s %s at that load.",
-		subject, describeShortage(&capacity.RunOut{Resource: first.Resource, Setting: first.Setting}))}
+	p := problem{claim: stating(fmt.Sprintf("by the model, %s %s at that load",
+		subject, describeShortage(&capacity.RunOut{Resource: first.Resource, Setting: first.Setting})))}
 	var figures []string
 	for _, short := range r.Short {
 		i := slices.IndexFunc(comparedQuantities, func(q comparedQuantity) bool { return q.resource == short.Resource })

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"storebench/internal/results/system"
 	"storebench/internal/results/volumetype"
 )
@@ -83,6 +84,13 @@ func (run *Run) machineVendor() string {
 		return system.Azure
 	}
 	return run.Disks().Vendor // only a cloud's own machines can attach its disks
+}
+
+// Cloud returns the vendor of the cloud that the user is known to be on, or "".
+func (run *Run) Cloud() string {
+	named, _ := volumetype.Find(run.savedType().Name)          // an unknown type has no vendor
+	given, _ := volumetype.FindInstance(run.GivenInstanceType) // and neither has an unknown instance
+	return cmp.Or(named.Vendor, given.Vendor, run.machineVendor())
 }
 
 // DiskVendor returns the cloud whose network disks hold the run's volume, or may hold it unseen. It returns "" if there is

@@ -23,9 +23,11 @@ type Recording struct {
 	Started time.Time         `json:"started"`
 	Ended   time.Time         `json:"ended"`
 	Labels  map[string]string `json:"labels,omitempty"` // set by the user
-	Tool    Tool              `json:"tool"`
-	Host    system.Host       `json:"host"`
-	Volume  system.Volume     `json:"volume"`
+	// Command is the command line of the run, as a shell would take it, without any secret.
+	Command string        `json:"command,omitempty"`
+	Tool    Tool          `json:"tool"`
+	Host    system.Host   `json:"host"`
+	Volume  system.Volume `json:"volume"`
 	// LiveData is set if a JetStream store was found on the volume, or a stream in the cluster's account.
 	LiveData bool `json:"live_data,omitempty"`
 	// TestCluster is set if a step runs real servers.

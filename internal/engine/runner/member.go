@@ -121,6 +121,7 @@ func newMemberInput(leader *session, l Location) ([]byte, error) {
 	config.Runner.Volumes = nil
 	// The leader's recording has these for all volumes.
 	config.Runner.Labels = nil
+	config.Runner.Command = ""
 	config.Runner.Notes = nil
 	config.Runner.Assumptions = nil
 	for _, s := range leader.steps {

@@ -87,6 +87,7 @@ type Runner struct {
 	Tool        results.Tool
 	Host        system.Host
 	Labels      map[string]string
+	Command     string
 	Notes       []string
 	Assumptions []string
 }
@@ -171,7 +172,7 @@ func newSession(config Runner, steps []ProbeStep) *session {
 		result: &Result{Recording: results.Recording{
 			ID: volume.NewRunID("", now), Started: now.UTC(),
 			Tool: config.Tool, Host: config.Host, Labels: config.Labels, Notes: slices.Clone(config.Notes),
-			Assumptions: config.Assumptions,
+			Assumptions: config.Assumptions, Command: config.Command,
 		}},
 	}
 	if slices.ContainsFunc(r.steps, (*step).runsCluster) {

@@ -35,7 +35,7 @@ func newRun(req engine.Request, duration time.Duration) (*results.Run, error) {
 		Cluster:  &results.RunningCluster{Servers: []string{}},
 		Recording: results.Recording{
 			ID: volume.NewRunID("", now), Started: now, Tool: req.Tool, Host: req.Host,
-			Labels: req.Labels, Notes: req.Notes, Assumptions: req.Assumptions,
+			Labels: req.Labels, Command: req.Command, Notes: req.Notes, Assumptions: req.Assumptions,
 			Steps: describeSteps(w, duration),
 		},
 	}

@@ -18,18 +18,19 @@ import (
 type htmlPage struct {
 	Page
 	Tested, OtherScope Lines // below the headline, and at the end of the page
-	Cards, Details     []Part
-	HasCharts          bool
+	// Cards come before OtherScope, and Charts and Details after it.
+	Cards, Charts, Details []Part
+	HasCharts              bool
 }
 
 // writeHTML writes the page as one self-contained file. All text is escaped, and control characters are replaced.
-func (p Page) writeHTML(w io.Writer) error {
+func (p Page) writeHTML(w io.Writer, o Options) error {
 	tested := min(2, len(p.Scope))
 	data := htmlPage{Page: p, Tested: p.Scope[:tested], OtherScope: p.Scope[tested:]}
 	for _, part := range p.Parts {
 		hasCharts := len(part.Charts) > 0
 		switch {
-		case part.Visibility == InFigures, part.Empty() && !hasCharts:
+		case part.Empty() && !hasCharts, part.Visibility == OnRequest && p.Ticket && !o.Histogram:
 			continue
 		case part.Visibility == Shown, part.Visibility == Verbose:
 			data.Cards = append(data.Cards, part)
@@ -37,6 +38,11 @@ func (p Page) writeHTML(w io.Writer) error {
 			data.Details = append(data.Details, part)
 		}
 		data.HasCharts = data.HasCharts || hasCharts
+	}
+
+	if last := len(data.Cards) - 1; last >= 0 && data.Cards[last].Empty() { // it has only charts
+		data.Charts = data.Cards[last:]
+		data.Cards = data.Cards[:last]
 	}
 
 	var out bytes.Buffer
@@ -83,6 +89,7 @@ func htmlTables(p Part) (tables []htmlTable) {
 		wide := width > phoneWidth || plot != nil || p.Bars != nil
 		tables = append(tables, htmlTable{Part: p, Shown: group, Wide: wide, Plot: plot})
 		p.Bars = nil
+		p.Remarks = nil
 		p.Histograms = nil
 	}
 	return tables

@@ -13,7 +13,7 @@ import (
 func htmlOf(t *testing.T, p Page) string {
 	t.Helper()
 	var out strings.Builder
-	if err := p.writeHTML(&out); err != nil {
+	if err := p.writeHTML(&out, Options{}); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
@@ -45,7 +45,6 @@ func TestHTMLOrder(t *testing.T) {
 		Figures: []Figure{{Name: "IOPS used", Value: "252%", Fill: new(2.52)}, {Name: "Idle", Fill: new(0.0)}},
 		Parts: []Part{
 			{Title: "Folded", Text: "text", Visibility: Folded},
-			{Title: "Omitted", Text: "text", Visibility: InFigures},
 			{Title: "Omitted", Columns: []string{"a", "b"}},
 			{Title: "Finding", Status: "warn", Steps: []Instruction{{"Look.", "iostat -x"}}},
 			{Columns: []string{"name"}, Rows: [][]string{{"fsync"}}, Outcomes: []CheckResult{Passed}, Bars: []float64{0.5}},
@@ -63,7 +62,7 @@ func TestHTMLOrder(t *testing.T) {
 		`class="card finding warn"`, "<pre>iostat -x</pre>",
 		`class="mark pass"`, "fsync", "width: 50.00%",
 		"<title>8 lines from 00:01:00</title>",
-		"<summary>Folded</summary>", "<summary>On request</summary>", "2.15.3", "The end.",
+		"2.15.3", "The end.", "<summary>Folded</summary>", "<summary>On request</summary>",
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {

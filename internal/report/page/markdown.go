@@ -18,12 +18,16 @@ func (p Page) writeMarkdown(w io.Writer, o Options) error {
 	fmt.Fprintf(&out, "## %s: %s\n", escapeMarkdown(p.Answer[0].Name), escapeMarkdown(p.Answer[0].Value))
 	writeMarkdownLines(&out, slices.Concat(p.Answer[1:], p.Scope))
 	for _, part := range p.Parts {
-		if !part.Empty() && (part.Visibility != OnRequest || o.Histogram) {
+		isLeftOut := part.Visibility == OnRequest && !o.Histogram || part.Visibility == Folded && p.Ticket && o.Detail != Full
+		if !part.Empty() && !isLeftOut {
 			part.withDrawnCells(markdownWidth).writeMarkdown(&out)
 		}
 	}
 	for _, paragraph := range p.Footer {
 		fmt.Fprintf(&out, "\n%s\n", escapeMarkdown(paragraph))
+	}
+	if p.Command != "" {
+		writeCodeBlock(&out, []string{escape.Terminal(p.Command)})
 	}
 	if p.Stamp != "" {
 		fmt.Fprintf(&out, "\n%s\n", escape.Markdown(p.Stamp))

@@ -16,6 +16,11 @@ type Page struct {
 	Title string // the kind of report, such as "Volume check"
 	Stamp string // the date, the run and what ran; not in text
 	Scope Lines  // what was tested, such as the volume and the workload
+	// Command is the one that made the run or the report; not in text.
+	Command string
+	// Ticket marks a page that is meant to be forwarded. Its first printed sheet has all but the charts and the details, and its
+	// Markdown has the details only with Full.
+	Ticket bool
 
 	Status string // the name of a results.Status, or empty
 	// Answer begins with the headline, whose name is a verdict or a key figure. The other lines say what to do, and
@@ -81,7 +86,8 @@ type Part struct {
 	RowStatus  []string      // colors the row
 	Outcomes   []CheckResult // marks the row; an empty one leaves it unmarked
 	RowNotes   []string      // explains the name of the row; HTML only
-	Bars       []float64     // adds a bar, where 1 is full
+	Bars       []float64     // adds a bar, where 1 is full; 0 leaves it out
+	Remarks    []string      // follows the bar
 	Histograms []Histogram   // adds a histogram, on an axis that the rows share
 
 	Strip  Strip
@@ -89,6 +95,8 @@ type Part struct {
 	Charts []Chart // HTML only
 
 	Visibility Visibility
+	// Abridged replaces the part in text without Full, unless it is nil.
+	Abridged *Part
 }
 
 // Visibility is where a part appears.
@@ -99,13 +107,11 @@ const (
 	Shown Visibility = iota
 	// Folded is a detail. HTML and Markdown collapse it, and text has it only with Full.
 	Folded
-	// InFigures is like Shown, but HTML omits it, because the page's Figures have the same values.
-	InFigures
 	// FoldedOnPages is like Shown, but HTML collapses it, because a chart has the same values.
 	FoldedOnPages
 	// Verbose is like Shown, but text has it only with Full.
 	Verbose
-	// OnRequest is like Folded, but text and Markdown have it only with Options.Histogram.
+	// OnRequest is like Folded, but text, Markdown and a Ticket have it only with Options.Histogram.
 	OnRequest
 )
 
@@ -158,7 +164,7 @@ func (p Part) IsText(column int) bool { return !strings.HasPrefix(p.Columns[colu
 
 // Options select what a format contains.
 type Options struct {
-	// Detail applies only to text. HTML and Markdown always have the details, but collapse them.
+	// Detail applies to text, and to the Markdown of a Ticket. Any other page has the details, but collapses them.
 	Detail Detail
 	// Histogram adds the parts that appear OnRequest.
 	Histogram bool
@@ -186,7 +192,7 @@ func (p Page) Write(w io.Writer, format string, o Options) error {
 	case "markdown":
 		return p.writeMarkdown(w, o)
 	case "html":
-		return p.writeHTML(w)
+		return p.writeHTML(w, o)
 	case "junit":
 		return p.writeJUnit(w, o)
 	case "github":

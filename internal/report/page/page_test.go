@@ -232,22 +232,22 @@ func TestNamesAreNoWorkflowCommands(t *testing.T) {
 
 func TestVisibility(t *testing.T) {
 	p := Page{Answer: Lines{{"PASS", "answer"}}, More: "more", Parts: []Part{
-		{Text: "shown"}, {Text: "folded", Visibility: Folded}, {Text: "figures", Visibility: InFigures},
+		{Text: "shown"}, {Text: "folded", Visibility: Folded},
 		{Text: "charted", Visibility: FoldedOnPages}, {Text: "requested", Visibility: OnRequest},
 	}}
-	words := regexp.MustCompile("answer|more|shown|folded|figures|charted|requested")
+	words := regexp.MustCompile("answer|more|shown|folded|charted|requested")
 	for _, tt := range []struct {
 		format  string
 		options Options
 		want    string
 	}{
-		{"text", Options{}, "shown figures charted answer more"},
+		{"text", Options{}, "shown charted answer more"},
 		{"text", Options{Detail: Brief}, "answer"},
-		{"text", Options{Detail: Full}, "folded shown figures charted answer"},
-		{"text", Options{Histogram: true}, "requested shown figures charted answer more"},
+		{"text", Options{Detail: Full}, "folded shown charted answer"},
+		{"text", Options{Histogram: true}, "requested shown charted answer more"},
 		{"brief", Options{Detail: Full}, "answer"},
-		{"markdown", Options{}, "answer shown folded figures charted"},
-		{"markdown", Options{Histogram: true}, "answer shown folded figures charted requested"},
+		{"markdown", Options{}, "answer shown folded charted"},
+		{"markdown", Options{Histogram: true}, "answer shown folded charted requested"},
 	} {
 		got := strings.Join(words.FindAllString(renderWith(t, tt.format, p, tt.options), -1), " ")
 		if got != tt.want {

@@ -23,50 +23,62 @@ func (p Part) withDrawnCells(width int) Part {
 	for _, used := range p.columnWidths() {
 		width -= used + columnGap
 	}
-
-	const minPictureWidth = 10
-	var header string
-	var pictures []string
-	switch {
-	case width < minPictureWidth:
-		p.Histograms = nil // so that Markdown does not take the last column for a picture
-		return p
-	case p.Histograms != nil:
-		header, pictures = drawHistograms(p.Histograms, width)
-	case p.Bars != nil:
-		for _, fill := range p.Bars {
-			pictures = append(pictures, drawBar(fill, min(width, maxBarWidth)))
-		}
-	default:
-		return p
+	var remarkWidth int
+	for _, remark := range p.Remarks {
+		remarkWidth = max(remarkWidth, displayWidth(remark))
 	}
-	p.Columns = append(p.Columns, header)
-	for i, picture := range pictures {
-		p.Rows[i] = append(slices.Clip(p.Rows[i]), picture)
+	if remarkWidth > 0 {
+		width -= remarkWidth + columnGap
+	}
+
+	switch {
+	case p.Histograms != nil && width >= minHistogramWidth:
+		p.addColumn(drawHistograms(p.Histograms, width))
+	case p.Bars != nil && width >= minBarWidth:
+		var bars []string
+		for _, fill := range p.Bars {
+			bars = append(bars, drawBar(fill, min(width, maxBarWidth)))
+		}
+		p.addColumn("", bars)
+	default:
+		p.Histograms = nil // so that Markdown does not take the last column for a picture
+	}
+	if remarkWidth > 0 {
+		p.addColumn("", p.Remarks)
 	}
 	return p
 }
 
-const maxBarWidth = 20
-
-// drawBar draws a bar that is full at 1. Any value above 0 fills at least one column.
-func drawBar(fill float64, width int) string {
-	var filled int
-	if fill > 0 {
-		filled = int(math.Ceil(min(fill, 1) * float64(width)))
+// addColumn adds a column with a cell for each row. It replaces the elements of Rows.
+func (p *Part) addColumn(header string, cells []string) {
+	p.Columns = append(slices.Clip(p.Columns), header)
+	for i, cell := range cells {
+		p.Rows[i] = append(slices.Clip(p.Rows[i]), cell)
 	}
-	return strings.Repeat("█", filled) + strings.Repeat("░", width-filled)
+}
+
+// The widths of pictures, in characters.
+const (
+	minHistogramWidth = 10
+	minBarWidth       = 5
+	maxBarWidth       = 10
+)
+
+// drawBar draws a bar that is full at 1, and fills at least one column. It returns "" unless fill is above 0.
+func drawBar(fill float64, width int) string {
+	if fill > 0 {
+		filled := int(math.Ceil(min(fill, 1) * float64(width)))
+		return strings.Repeat("█", filled) + strings.Repeat("░", width-filled)
+	}
+	return ""
 }
 
 // AddColumnIfItFits adds a column with a cell for each row, unless a terminal of the default width would then split the
 // table.
 func (p *Part) AddColumnIfItFits(header string, cells []string) {
 	wider := *p
-	wider.Columns = append(slices.Clip(p.Columns), header)
-	wider.Rows = nil
-	for i, row := range p.Rows {
-		wider.Rows = append(wider.Rows, append(slices.Clip(row), cells[i]))
-	}
+	wider.Rows = slices.Clone(p.Rows)
+	wider.addColumn(header, cells)
 	if len(wider.withDrawnCells(defaultWidth).columnGroups(defaultWidth)) == 1 {
 		*p = wider
 	}

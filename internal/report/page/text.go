@@ -66,8 +66,11 @@ func (p Page) forText(o Options) Page {
 	}
 	var details, summary []Part
 	for _, part := range p.Parts {
+		if part.Abridged != nil && o.Detail != Full {
+			part = *part.Abridged
+		}
 		switch part.Visibility {
-		case Shown, InFigures, FoldedOnPages:
+		case Shown, FoldedOnPages:
 			summary = append(summary, part)
 		case Folded, Verbose:
 			if o.Detail == Full {

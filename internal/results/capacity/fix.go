@@ -9,7 +9,6 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
-	"storebench/internal/results/volumetype"
 	"storebench/internal/text/units"
 )
 
@@ -25,7 +24,8 @@ type Fix struct {
 	HasMedianFsync bool
 	// Unmodeled are the findings that these figures do not remove, so the volume must also meet their thresholds.
 	Unmodeled []evaluate.Finding
-	// Volume is a recommended type, if possible of the vendor of the tested volume. It is nil if no type suffices.
+	// Cloud is the vendor that the user is known to be on, or "". Volume is its recommended type, or nil if none suffices.
+	Cloud  string
 	Volume *Volume
 	// IsTestedType reports that the tested volume is of that type and large enough, so it should have sufficed.
 	IsTestedType bool
@@ -174,15 +174,17 @@ func ShortagesOf(run *results.Run) (short []Shortage) {
 func fixOn(run *results.Run, thresholds []profiles.Threshold) Fix {
 	s, volume := sizingOfRun(run, thresholds)
 	a := s.assess(volume)
-	fix := Fix{Required: a.Required, HasRates: a.shortOf(IOPS, Throughput) == nil}
-	recommended := Recommendation{Volumes: s.volumes()}.With(Recommended)
-	if len(recommended) == 0 {
+	fix := Fix{Required: a.Required, HasRates: a.shortOf(IOPS, Throughput) == nil, Cloud: run.Cloud()}
+	if fix.Cloud == "" {
 		return fix
 	}
-	tested, _ := volumetype.Find(run.KnownType().Name) // an unknown type has no vendor
-	ofVendor := slices.IndexFunc(recommended, func(v Volume) bool { return v.Vendor == tested.Vendor })
-	fix.Volume = &recommended[max(0, ofVendor)]
-	fix.IsTestedType = fix.Volume.Name == tested.Name && fix.Volume.MinSize <= run.VolumeSize()
+	recommended := Recommendation{Volumes: s.volumes()}.With(Recommended)
+	i := slices.IndexFunc(recommended, func(v Volume) bool { return v.Vendor == fix.Cloud })
+	if i < 0 {
+		return fix
+	}
+	fix.Volume = &recommended[i]
+	fix.IsTestedType = fix.Volume.Name == run.KnownType().Name && fix.Volume.MinSize <= run.VolumeSize()
 	return fix
 }
 

@@ -14,6 +14,8 @@ import (
 
 // Recovery is what it takes to restart or to replace a server on some volume.
 type Recovery struct {
+	// Start is the seconds of a start after a clean stop, or 0 if that was not measured.
+	Start float64 `json:"-"`
 	// AfterCrash is the seconds of a start that reads all streams of known size, or 0 if there are none.
 	AfterCrash float64 `json:"crash_recovery_seconds,omitempty"`
 	// Replacement is nil if no stream is replicated.
@@ -56,6 +58,7 @@ func RecoveryOf(check *results.Check) *Recovery {
 		throughput = min(throughput, volume.throughput.Value)
 		longestStart = max(longestStart, evaluate.LongestStart(run))
 		sharedLoad = max(sharedLoad, evaluate.LoadOfSharedBackend(run))
+		r.Start = max(r.Start, evaluate.StartupOf(run, metrics.Startup).Seconds)
 		r.AfterCrash = max(r.AfterCrash, evaluate.StartupOf(run, metrics.CrashRecovery).Seconds)
 		r.Replacement = worseReplacement(r.Replacement, evaluate.ReplacementOf(run))
 		if need := evaluate.MemoryNeedOf(run, 0); need.Catchup.WithoutGoMemLimit >= r.Memory.Catchup.WithoutGoMemLimit {

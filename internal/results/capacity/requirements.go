@@ -103,6 +103,23 @@ func (r Requirement) Of(purpose Purpose) float64 {
 	return 0
 }
 
+// WithoutMargin returns what a purpose takes of a resource as in a Situation, or 0. For a rate under the steady load, that is
+// the demand itself.
+func (r Requirement) WithoutMargin(purpose Purpose, resource Resource) float64 {
+	i := slices.IndexFunc(r.Needs, func(n Need) bool { return n.Purpose == purpose })
+	switch {
+	case i < 0:
+		return 0
+	case resource == Space:
+		return r.Needs[i].Required
+	case resource == FsyncLatency:
+		return r.Needs[i].Required * workload.Margin
+	case purpose == ForSteadyLoad:
+		return r.Needs[i].Demand
+	}
+	return r.Needs[i].Required / workload.Margin
+}
+
 // strictest returns the requirement that covers all needs. It keeps the highest need for each purpose, and omits those
 // that require nothing.
 func strictest(needs []Need) Requirement {

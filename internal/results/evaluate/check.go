@@ -39,8 +39,8 @@ type Check struct {
 	// onClusters marks a rule that applies to a running cluster too.
 	onClusters bool
 
-	// Problem is the headline of a run whose worst finding is of this check. It calls what was tested "This volume".
-	Problem Text
+	// Problem is the headline of a run whose worst finding is of this check.
+	Problem Problem
 	// Evidence is what was observed. It is nil if the value and its threshold say enough.
 	Evidence Text
 	// Impact is what servers and clients would experience.
@@ -69,6 +69,35 @@ func (t Text) Of(run *results.Run, f Finding) string {
 
 // say returns a Text that is the same for every finding.
 func say(text string) Text { return func(*results.Run, Finding) string { return text } }
+
+// Claim is a headline as a clause, without a capital letter or a final period. One of its fields is set.
+type Claim struct {
+	// Predicate is about what was tested, and leaves the subject to the report: "has slow fsyncs".
+	Predicate string
+	// Statement has its own subject: "a server stopped answering its peers".
+	Statement string
+}
+
+// About returns the clause, with a subject such as "this volume" if it needs one.
+func (c Claim) About(subject string) string {
+	if c.Predicate == "" {
+		return c.Statement
+	}
+	return subject + " " + c.Predicate
+}
+
+// Problem returns the Claim for a finding of a run.
+type Problem func(*results.Run, Finding) Claim
+
+// ofTarget returns a Problem with the same Predicate for every finding.
+func ofTarget(predicate string) Problem {
+	return func(*results.Run, Finding) Claim { return Claim{Predicate: predicate} }
+}
+
+// state returns a Problem with the same Statement for every finding.
+func state(statement string) Problem {
+	return func(*results.Run, Finding) Claim { return Claim{Statement: statement} }
+}
 
 // Kind is what a check is about. It decides the rank of a finding, and how its cause is found.
 type Kind int
@@ -123,7 +152,7 @@ func (f Finding) Check() Check {
 	}
 	if f.Incident != nil && indexOf(name) < 0 { // a later release may record other incidents
 		return Check{
-			Name: name, Title: name, Problem: say("The run had a problem of the kind " + name), Evidence: incidentEvidence,
+			Name: name, Title: name, Problem: state("the run had a problem of the kind " + name), Evidence: incidentEvidence,
 			Fix: say("read the result file with the release of storebench that wrote it"),
 		}
 	}

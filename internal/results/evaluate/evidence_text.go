@@ -24,17 +24,17 @@ func formatBytes(bytes float64) string { return units.Size(bytes).Human() }
 
 func formatCount(count float64) string { return units.FormatValue(count, units.Count) }
 
-func failedThreshold(_ *results.Run, f Finding) string {
-	return fmt.Sprintf("This volume does not meet the threshold %s", f.Threshold)
+func failedThreshold(_ *results.Run, f Finding) Claim {
+	return Claim{Predicate: fmt.Sprintf("does not meet the threshold %s", f.Threshold)}
 }
 
 // shortOf returns the problem of a utilization. lack is a text such as "too few IOPS".
-func shortOf(lack string) Text {
-	return func(_ *results.Run, f Finding) string {
-		if f.IsOverload() {
-			return "This volume is overloaded: it has " + lack + " for the workload"
+func shortOf(lack string) Problem {
+	return func(_ *results.Run, f Finding) Claim {
+		if f.IsOverload() && f.Outcome != Warned {
+			return Claim{Predicate: "is overloaded: it has " + lack + " for the workload"}
 		}
-		return "This volume has " + lack + " to spare"
+		return Claim{Predicate: "has " + lack + " to spare"}
 	}
 }
 
@@ -173,8 +173,8 @@ func spaceEvidence(run *results.Run, f Finding) string {
 	return text
 }
 
-func storageLimitProblem(_ *results.Run, f Finding) string {
-	return "The streams outgrow " + f.Storage.Setting()
+func storageLimitProblem(_ *results.Run, f Finding) Claim {
+	return Claim{Statement: "the streams outgrow " + f.Storage.Setting()}
 }
 
 func storageLimitEvidence(run *results.Run, f Finding) string {
@@ -209,14 +209,14 @@ func storageLimitImpact(run *results.Run, f Finding) string {
 	return text
 }
 
-func regressionProblem(_ *results.Run, f Finding) string {
+func regressionProblem(_ *results.Run, f Finding) Claim {
 	switch f.Outcome {
 	case Failed:
-		return "This volume has regressed from its earlier runs"
+		return Claim{Predicate: "has regressed from its earlier runs"}
 	case Warned:
-		return "This volume had a warning in the first of two runs"
+		return Claim{Predicate: "had a warning in the first of two runs"}
 	}
-	return "This volume may have regressed from its earlier runs"
+	return Claim{Predicate: "may have regressed from its earlier runs"}
 }
 
 func regressionEvidence(run *results.Run, f Finding) string {

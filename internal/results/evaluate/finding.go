@@ -327,7 +327,16 @@ func BySeverity(a, b Finding) int {
 		cmp.Compare(a.rank(), b.rank()),
 		cmp.Compare(b.Outcome.Status(), a.Outcome.Status()), // only differs between findings about durability
 		cmp.Compare(marginA, marginB),
+		cmp.Compare(b.neededMemory(), a.neededMemory()),
 	)
+}
+
+// neededMemory returns the bytes that a finding of RuleMemory asks for, and 0 for any other.
+func (f Finding) neededMemory() float64 {
+	if f.Rule != RuleMemory {
+		return 0
+	}
+	return f.Bound
 }
 
 // sortingStatus returns the status by which BySeverity sorts f. A durability warning counts as inconclusive,

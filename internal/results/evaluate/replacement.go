@@ -88,6 +88,22 @@ func LoadOfSharedBackend(run *results.Run) float64 {
 	return volumes.Utilization * volumes.Reads
 }
 
+// ReplacementReads returns the bytes per second of reads with which a replacement delays a publish for some seconds, and
+// those that the volume of a run has for it. On a shared backend, both are for all servers. Both are 0 if ReplacementOf is nil.
+func ReplacementReads(run *results.Run, seconds float64) (needs, has float64) {
+	volumes, ok := catchupVolumesOf(run)
+	if !ok || !run.Workload.Replicated() {
+		return 0, 0
+	}
+	demand := DemandOf(run)
+	load := demand.WriteThroughput + demand.ReadThroughput
+	if volumes.Shared {
+		load = LoadOfSharedBackend(run)
+	}
+	waitBytes := WaitWithoutLoad(run) * volumes.Reads
+	return load + waitBytes/seconds, volumes.Reads
+}
+
 // catchupReadings returns the waits that a run has measured during its catch-up.
 func catchupReadings(run *results.Run) measure.Readings {
 	return slices.Concat(run.Rounds.Readings(metrics.CatchupBlockLoad), run.Rounds.Readings(metrics.CatchupBlockWrite))
@@ -206,16 +222,16 @@ func enoughMemory(run *results.Run) []Finding {
 	return []Finding{f}
 }
 
-func memoryProblem(run *results.Run, f Finding) string {
+func memoryProblem(run *results.Run, f Finding) Claim {
 	switch {
 	case f.Outcome == Failed:
-		return "A new server would have too little memory to catch up"
+		return Claim{Statement: "a new server would have too little memory to catch up"}
 	case f.Reason == LowGoMemLimit:
-		return "The servers' GOMEMLIMIT may be too low for the workload"
+		return Claim{Statement: "the servers' GOMEMLIMIT may be too low for the workload"}
 	case run.Workload.Replicated():
-		return "A new server may have too little memory to catch up"
+		return Claim{Statement: "a new server may have too little memory to catch up"}
 	}
-	return "The server may have too little memory for the workload"
+	return Claim{Statement: "the server may have too little memory for the workload"}
 }
 
 func memoryEvidence(run *results.Run, f Finding) string {

@@ -49,7 +49,7 @@ func TestProblemOfLatency(t *testing.T) {
 	} {
 		run := thresholdRun(t, tt.threshold, one(latenciesOf(tt.metric, ops(1000, tt.latency))))
 		f := Run(run).Findings[0]
-		if got := f.Check().Problem.Of(run, f); f.Outcome != Failed || got != tt.want {
+		if got := f.Check().Problem(run, f).About("This volume"); f.Outcome != Failed || got != tt.want {
 			t.Errorf("%s: %v with the problem %q, want %q", tt.threshold, f.Outcome, got, tt.want)
 		}
 	}

@@ -44,6 +44,9 @@ func redactCredentials(text string, args []string) string {
 	return text
 }
 
+// WithoutCredentials returns an argument without the user, the password, the token or the query of an address in it.
+func WithoutCredentials(arg string) string { return redactCredentials(arg, []string{arg}) }
+
 // Message formats err for the terminal, without the credentials in os.Args and without control
 // characters. It is empty for nil and ErrInterrupted.
 func Message(err error) string {

@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"storebench/internal/text/cmderr"
+	"storebench/internal/text/escape"
+)
+
+// secretFlags are the flags whose value is a secret. A user without a password is a token.
+var secretFlags = []string{"--user", "--password", "--token"}
+
+// commandLine returns the command with some arguments for a result file or a report, without any secret.
+func commandLine(args []string) string {
+	const hidden = "…"
+	words := []string{"storebench"}
+	for i, arg := range args {
+		name, _, hasValue := strings.Cut(arg, "=")
+		switch {
+		case i > 0 && slices.Contains(secretFlags, args[i-1]):
+			arg = hidden
+		case hasValue && slices.Contains(secretFlags, name):
+			arg = name + "=" + hidden
+		}
+		words = append(words, cmderr.WithoutCredentials(arg))
+	}
+	return escape.ShellJoin(words...)
+}

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestCommandLineHasNoSecret(t *testing.T) {
+	for _, args := range []string{
+		"check nats://a:4222 --user s3cret", "check nats://a:4222 --user=s3cret --password s3cret", "check --token=s3cret nats://a",
+		"check nats://s3cret@a:4222", "check nats://bob:s3cret@a:4222,nats://bob:s3cret@b:4222", "check wss://a/?token=s3cret",
+		"check /data --workload-from=https://bob:s3cret@a:8222/jsz?key=s3cret", "check /data --workload-from bob:s3cret@a:8222",
+		"check /data --workload-from https://a/s.json?sig=s3cret", "check nats://a --password --token --token s3cret",
+	} {
+		if got := commandLine(strings.Fields(args)); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench check ") {
+			t.Errorf("%s is recorded as %s", args, got)
+		}
+	}
+}
+
+func TestCommandLineCanBePasted(t *testing.T) {
+	args := []string{"check", "ops@nats-0:/data", "/mnt/my disk", "--threshold", "fsync.p99<10ms", "--creds", "app.creds"}
+	const want = "storebench check ops@nats-0:/data '/mnt/my disk' --threshold 'fsync.p99<10ms' --creds app.creds"
+	if got := commandLine(args); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
