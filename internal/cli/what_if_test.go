@@ -72,7 +72,7 @@ func TestWhatIf(t *testing.T) {
 		{"capacity", "--memory-limit 256MiB", exitPass, "WARN By the model, this volume can take that load. Also A new server may have"},
 		{"pool", "--rate 10", exitFail, "the slowest volume"},
 		{"corpus/tmpfs", "--rate 1", exitFail, "can lose acknowledged writes"},
-		{"corpus/stall-5s", "--rate 1", exitFail, "stopped completing I/O"},
+		{"corpus/stall-5s", "--rate 1", exitFail, "stalled"},
 		{"corpus/hang", "--rate 1", exitFail, "hung"},
 		{"corpus/io-error", "--rate 1", exitFail, "I/O error"},
 		{"corpus/fsync-300ms", "--rate 1", exitFail, "slow fsyncs"},

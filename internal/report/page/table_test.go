@@ -13,8 +13,8 @@ func TestDrawBar(t *testing.T) {
 		fill float64
 		want string
 	}{
-		{0, "░░░░"}, {0.001, "█░░░"}, {0.5, "██░░"}, {1, "████"}, {2.5, "████"},
-		{-1, "░░░░"}, {math.NaN(), "░░░░"}, {math.Inf(1), "████"},
+		{0, ""}, {0.001, "█░░░"}, {0.5, "██░░"}, {1, "████"}, {2.5, "████"},
+		{-1, ""}, {math.NaN(), ""}, {math.Inf(1), "████"},
 	} {
 		if got := drawBar(tt.fill, 4); got != tt.want {
 			t.Errorf("%v: got %s, want %s", tt.fill, got, tt.want)
@@ -25,15 +25,15 @@ func TestDrawBar(t *testing.T) {
 func capacityTable() Part {
 	return Part{
 		Title: "Capacity", Columns: []string{"name", "#used"}, Rows: [][]string{{"IOPS", "50%"}, {"space", "0%"}},
-		Outcomes: []CheckResult{Failed, ""}, Bars: []float64{0.5, 0},
+		Outcomes: []CheckResult{Failed, ""}, Bars: []float64{0.5, 0}, Remarks: []string{"", "ok"},
 	}
 }
 
 func TestDrawnCells(t *testing.T) {
 	for width, want := range map[int][][]string{
-		80: {{"✗ IOPS", "50%", "██████████░░░░░░░░░░"}, {"  space", "0%", "░░░░░░░░░░░░░░░░░░░░"}},
-		25: {{"✗ IOPS", "50%", "█████░░░░░"}, {"  space", "0%", "░░░░░░░░░░"}},
-		24: {{"✗ IOPS", "50%"}, {"  space", "0%"}}, // the numbers matter more than the picture
+		80: {{"✗ IOPS", "50%", "█████░░░░░", ""}, {"  space", "0%", "", "ok"}},
+		24: {{"✗ IOPS", "50%", "███░░", ""}, {"  space", "0%", "", "ok"}},
+		23: {{"✗ IOPS", "50%", ""}, {"  space", "0%", "ok"}}, // the numbers matter more than the picture
 	} {
 		p := capacityTable()
 		drawn := p.withDrawnCells(width)
