@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/report"
 	"storebench/internal/report/page"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 )
 
@@ -69,5 +70,5 @@ func (r Run) WriteReport(w io.Writer, format string) error {
 	if formats := report.FormatsOf(*r.file); !slices.Contains(formats, format) {
 		return fmt.Errorf("this run has no format %q; expected one of %s", format, strings.Join(formats, ", "))
 	}
-	return report.OfFile(*r.file).Write(w, format, page.Options{})
+	return savedreport.Of(*r.file).Write(w, format, page.Options{})
 }

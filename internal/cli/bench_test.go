@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"storebench/internal/engine"
-	"storebench/internal/report"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/testutil/runtest"
 )
@@ -90,7 +90,7 @@ func TestBenchExitCode(t *testing.T) {
 		if test.incident != "" {
 			bench.Incidents = []results.Incident{{Kind: test.incident}}
 		}
-		got := exitCode(new(outputs).exitError(report.OfFile(results.File{Bench: bench})))
+		got := exitCode(new(outputs).exitError(savedreport.Of(results.File{Bench: bench})))
 		if got != test.want {
 			t.Errorf("incident %q, rounds %v: exit code %d, want %d", test.incident, test.rates, got, test.want)
 		}

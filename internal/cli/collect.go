@@ -16,6 +16,7 @@ import (
 	"storebench/internal/engine/input"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/text/escape"
@@ -114,13 +115,13 @@ func (f *collectFlags) saveAndRank(cmd *cobra.Command, found []results.LogResult
 		return err
 	}
 	comparison.RequireAll()
-	comparison.Warnings = report.GroupingWarnings(grouping)
+	comparison.Warnings = comparereport.GroupingWarnings(grouping)
 	wasSaved := func(s compare.SavedRun) bool { return s.File != "" }
 	if slices.ContainsFunc(intact, wasSaved) {
 		command := escape.ShellJoin("storebench", "compare", "-v", f.dir)
 		comparison.Hints = []compare.Hint{{Purpose: "To list the saved runs", Command: command}}
 	}
-	r := report.OfComparison(comparison)
+	r := comparereport.Of(comparison)
 	r.More = "" // this command has no -v, so a hint names the one that does
 	writeErr := f.out.write(cmd.Context(), cmd.OutOrStdout(), r)
 	if err := errors.Join(append(errs, writeErr)...); err != nil {

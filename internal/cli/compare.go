@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/text"
@@ -171,7 +172,7 @@ func (f *compareFlags) compareBenchmarks(cmd *cobra.Command, runs []compare.Save
 		groups = groups[0].ByRun()
 		grouping.Unlabeled = 0
 	}
-	warnings := report.GroupingWarnings(grouping)
+	warnings := comparereport.GroupingWarnings(grouping)
 	if len(groups) < 2 {
 		message := strings.Join(append(warnings, "expected at least two benchmarks"), "\n")
 		return errors.Join(usagef("%s", message), joinReadErrors(unreadable))
@@ -202,7 +203,7 @@ func (f *compareFlags) writeBenchmarks(
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), report.OfBenchmarks(comparison))
+	return f.out.write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfBenchmarks(comparison))
 }
 
 // compareChecks shows the trend of a history or of a single volume, and otherwise ranks the volumes. In a ranking, an
@@ -217,7 +218,7 @@ func (f *compareFlags) compareChecks(
 	if !f.wantsRanking(cmd) && len(groups) == 1 && len(groups[0].Runs) > 1 {
 		return f.writeTrend(cmd, runs, unreadable)
 	}
-	warnings = append(warnings, report.GroupingWarnings(grouping)...)
+	warnings = append(warnings, comparereport.GroupingWarnings(grouping)...)
 	if len(groups) < 2 {
 		message := strings.Join(append(warnings, tooFewVolumesMessage(runs)), "\n")
 		return errors.Join(usagef("%s", message), joinReadErrors(unreadable))
@@ -261,7 +262,7 @@ func (f *compareFlags) writeTrend(cmd *cobra.Command, runs []compare.SavedRun, u
 	}
 	trend := compare.NewTrend(runs, toolInfo())
 	trend.Unreadable = names
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), report.OfTrend(trend))
+	return f.out.write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfTrend(trend))
 }
 
 // newComparison is compare.New with the options that the flags add to o.
@@ -277,7 +278,7 @@ func (f *compareFlags) writeComparison(cmd *cobra.Command, c *compare.Comparison
 	if err := f.out.prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.conclude(cmd, report.OfComparison(c))
+	return f.out.conclude(cmd, comparereport.Of(c))
 }
 
 // comparedFiles has the paths of the result files to compare. Either byVolume is set, or base and new are.

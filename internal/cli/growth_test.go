@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/report"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results/capacity"
 )
 
 const clusterWorkload = "--rate 5k --streams 40 --consumers 400 --stream-config max_age=3d"
 
-func requirementsOf(t *testing.T, flags string) (r report.Requirements) {
+func requirementsOf(t *testing.T, flags string) (r planreport.Requirements) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(requirementsText(t, flags+" -o json")), &r); err != nil {
 		t.Fatal(err)

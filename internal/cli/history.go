@@ -12,7 +12,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/worker"
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/text"
@@ -149,7 +149,7 @@ func (c *gatedCheck) run(ctx context.Context) (*results.Check, error) {
 		return first, nil
 	}
 
-	c.runner.Observe(runner.Progress{Note: "measuring once more: " + report.RepeatReason(first)})
+	c.runner.Observe(runner.Progress{Note: "measuring once more: " + checkreport.RepeatReason(first)})
 	second, err := c.measure(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil:

@@ -21,6 +21,7 @@ import (
 	"storebench/internal/k8s"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/text/escape"
@@ -292,7 +293,7 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 		printRetainedVolumes(check)
 		return errors.Join(err, check.CleanupErr())
 	}
-	r := report.OfComparison(comparison)
+	r := comparereport.Of(comparison)
 	r.More = "" // this command has no -v, so a hint names the one that does
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), r)
 	if f.out.quiet { // the result alone does not name what remains in the cluster

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"storebench/internal/profiles/workload"
-	"storebench/internal/report"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results/capacity"
 )
 
@@ -25,7 +25,7 @@ func savedProfile(t *testing.T, flags string) string {
 	return "--profile " + tempFile(t, "saved.yaml", text)
 }
 
-func sizeInGiB(r report.Requirements) float64 { return r.Size.Required / (1 << 30) }
+func sizeInGiB(r planreport.Requirements) float64 { return r.Size.Required / (1 << 30) }
 
 // The streams are those that the busiest of the real servers held.
 func TestPlanCoversRealLayouts(t *testing.T) {

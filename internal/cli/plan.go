@@ -9,6 +9,7 @@ import (
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/report"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 )
@@ -153,7 +154,7 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth 
 	if err != nil {
 		return err
 	}
-	required, err := report.NewRequirements(capacity.Request{
+	required, err := planreport.NewRequirements(capacity.Request{
 		Workload: check.Run.Workload, Thresholds: check.Run.Thresholds,
 		Growth: growth, Volume: volume, HostMemory: req.Host.UsableMemory(),
 	}, req.Notes)

@@ -11,7 +11,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
@@ -123,7 +123,7 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.ProfileT
 	if err != nil {
 		return nil, err
 	}
-	if warning := report.StorageWarning(p.Workload); warning != "" {
+	if warning := checkreport.StorageWarning(p.Workload); warning != "" {
 		printLines(cmd, "warning: ", []string{warning})
 	}
 	if reflect.DeepEqual(p.Workload, originalWorkload) {

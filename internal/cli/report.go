@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/report"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/text/escape"
 )
@@ -97,7 +98,7 @@ func (f *reportFlags) report(cmd *cobra.Command, file results.File) error {
 	if err := f.out.prepare(ctx); err != nil {
 		return err
 	}
-	return f.out.conclude(cmd, report.OfFile(file))
+	return f.out.conclude(cmd, savedreport.Of(file))
 }
 
 // restrictOutputs selects the formats that the kind of result in file supports, and returns a usage error for

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"storebench/internal/profiles/workload"
-	"storebench/internal/report"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/text/units"
@@ -65,7 +65,7 @@ func generatePlan(seed int) generatedPlan {
 }
 
 // planOf runs plan --requirements on a profile with the workload w, and returns its JSON and its exit code.
-func planOf(t *testing.T, w workload.Workload, flags string) (report.Requirements, int) {
+func planOf(t *testing.T, w workload.Workload, flags string) (planreport.Requirements, int) {
 	t.Helper()
 	profile, err := yaml.Marshal(map[string]any{"name": "generated", "extends": "raft", "workload": w})
 	if err != nil {
@@ -75,7 +75,7 @@ func planOf(t *testing.T, w workload.Workload, flags string) (report.Requirement
 }
 
 // planWith runs plan --requirements, and returns its JSON and its exit code.
-func planWith(t *testing.T, flags string) (r report.Requirements, code int) {
+func planWith(t *testing.T, flags string) (r planreport.Requirements, code int) {
 	t.Helper()
 	text, exitErr := executeRoot(t, strings.Fields("plan --requirements --json "+flags)...)
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
@@ -108,7 +108,7 @@ func TestPropertiesOfPlans(t *testing.T) {
 	}
 }
 
-func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r report.Requirements) {
+func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r planreport.Requirements) {
 	for _, v := range r.With(capacity.Recommended) {
 		flags := fmt.Sprintf("%s --fail-on warn --volume-type %s --volume-size %dGiB", p.growthFlags(), v.Name, v.MinSize>>30)
 		// A faster volume takes more memory during a catch-up, so this one has its own advice.
@@ -125,7 +125,7 @@ func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r report.Requir
 	}
 }
 
-func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r report.Requirements) {
+func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r planreport.Requirements) {
 	month := p.random.IntN(p.growth.Months + 1)
 	factor := p.growth.FactorIn(month)
 	grow := func(rate float64) float64 { return units.RoundSignificant(rate*factor, 12) }
@@ -145,7 +145,7 @@ func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r report.Require
 	}
 }
 
-func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r report.Requirements) {
+func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r planreport.Requirements) {
 	size := min(64<<40, r.Forecast.ByMonth[p.random.IntN(p.growth.Months+1)].Size)
 	given, code := planOf(t, p.workload, fmt.Sprintf("%s --volume-type gp3 --volume-size %.0fGiB", p.growthFlags(), size/(1<<30)))
 	f := given.Forecast
@@ -163,7 +163,7 @@ func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r report.
 	}
 }
 
-func (p generatedPlan) checkNamesAndOrderChangeNothing(t *testing.T, r report.Requirements) {
+func (p generatedPlan) checkNamesAndOrderChangeNothing(t *testing.T, r planreport.Requirements) {
 	w := p.workload.Clone()
 	slices.Reverse(w.Streams)
 	for i, number := range p.random.Perm(len(w.Streams)) {
@@ -174,7 +174,7 @@ func (p generatedPlan) checkNamesAndOrderChangeNothing(t *testing.T, r report.Re
 	}
 }
 
-func (p generatedPlan) checkConsumersAreWhole(t *testing.T, r report.Requirements) {
+func (p generatedPlan) checkConsumersAreWhole(t *testing.T, r planreport.Requirements) {
 	for _, g := range p.workload.Streams {
 		for _, c := range g.Consumers {
 			reads := c.ReplayRate / float64(c.Count) * float64(g.Size)

@@ -22,7 +22,7 @@ import (
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/report"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/system"
 	"storebench/internal/sys/host"
@@ -231,7 +231,7 @@ func (f *runFlags) runAndReport(
 		return err
 	}
 
-	result := report.OfFile(file)
+	result := savedreport.Of(file)
 	writeErr := f.out.write(ctx, cmd.OutOrStdout(), result)
 	if f.gated != nil {
 		writeErr = errors.Join(writeErr, f.gated.confirmSaved(f.out.quiet))

@@ -8,7 +8,7 @@ import (
 
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
-	"storebench/internal/report"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 )
@@ -42,7 +42,7 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 	}
 	load := prepared.Run.Workload
 	thresholds := profiles.Override(saved.ThresholdsFor(load, prepared.Run.Thresholds), load.Rate(), f.thresholds...)
-	answer, err := report.OfWhatIf(check, capacity.Request{
+	answer, err := planreport.OfWhatIf(check, capacity.Request{
 		Workload: load, Thresholds: thresholds, Growth: growth, HostMemory: req.Host.UsableMemory(),
 	}, req.Assumptions)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/report"
 	"storebench/internal/report/page"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -157,7 +157,7 @@ func TestPlanWithFixedCosts(t *testing.T) {
 		req := acceptingReplacement(t)
 		req.Profile.Workload.Streams[0].Stored = tt.stored
 		plan := v.plan(t, req, false)
-		r := report.OfFile(results.File{Plan: plan})
+		r := savedreport.Of(results.File{Plan: plan})
 		var out strings.Builder
 		must(t, r.Write(&out, "text", page.Options{}))
 		text := strings.Join(strings.Fields(out.String()), " ")

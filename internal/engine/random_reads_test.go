@@ -8,7 +8,7 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -30,7 +30,7 @@ func bucketRequest(t *testing.T, memory string, keys, puts int) Request {
 func reportText(t *testing.T, run *results.Run) string {
 	t.Helper()
 	var text strings.Builder
-	must(t, report.OfCheck(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full}))
+	must(t, checkreport.Of(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full}))
 	return strings.Join(strings.Fields(text.String()), " ")
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/manifest"
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 )
@@ -127,7 +127,7 @@ func (c *Check) runAgain(ctx context.Context) {
 		firstRun := v.run
 		v.first = firstRun.Run.Whole()
 		v.firstVolumes = v.persistentVolumes()
-		c.progress(v, "measuring once more: "+report.RepeatReason(v.first))
+		c.progress(v, "measuring once more: "+checkreport.RepeatReason(v.first))
 		c.runJob(ctx, v)
 		if noSecondRun := v.run == firstRun; noSecondRun && ctx.Err() == nil {
 			v.repeatFailure = v.failure.Message // the first run stands, with its regression unconfirmed

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"slices"
@@ -7,7 +7,10 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/testutil/runtest"
@@ -18,7 +21,7 @@ const twoWarningsPath = "testdata/slow-fsync-and-restart.json.zst"
 
 func TestRunningClientsComeBeforeRestarts(t *testing.T) {
 	run := sharedFile(t, twoWarningsPath).Check
-	for _, r := range []Report{OfCheck(run), ofPlan(&results.Plan{Check: *run.Volumes[0]})} {
+	for _, r := range []report.Report{checkreport.Of(run), planreport.Of(&results.Plan{Check: *run.Volumes[0]})} {
 		checkContains(t, r.Answer[0].Value, "slow fsyncs")
 		checkContains(t, valueOf(r.Answer, "Cause"), "median is 7.82 ms")
 		checkContains(t, valueOf(r.Answer, "Also"), "start-up after a crash", "store less")
@@ -31,7 +34,7 @@ func TestKubernetesAdviceNeedsKubernetes(t *testing.T) {
 		run := complete(passRun(t))
 		addStartup(t, run, 1200, 100)
 		run.Labels = map[string]string{"storage-class": class}
-		answer := textOf(OfCheck(run.Whole()).Answer)
+		answer := textOf(checkreport.Of(run.Whole()).Answer)
 		for _, word := range []string{"Helm", "failureThreshold"} {
 			if strings.Contains(answer, word) != want {
 				t.Errorf("storage class %q: want %s in the answer: %v\n%s", class, word, want, answer)
@@ -41,19 +44,19 @@ func TestKubernetesAdviceNeedsKubernetes(t *testing.T) {
 }
 
 // checkNamesEveryProblem asserts that the answer has every problem of each volume, apart from those of the headline.
-func checkNamesEveryProblem(t *testing.T, r Report) {
+func checkNamesEveryProblem(t *testing.T, r report.Report) {
 	t.Helper()
 	run := r.File.Check
-	leading := newCheckBuilder(evaluate.OfCheck(run).Run).leadingFinding()
+	leading := checkreport.NewBuilder(evaluate.OfCheck(run).Run).LeadingFinding()
 	for _, one := range run.Volumes {
-		volume := newCheckBuilder(one)
+		volume := checkreport.NewBuilder(one)
 		for _, f := range volume.Verdict.With(evaluate.Failed, evaluate.Warned) {
 			switch {
 			case f.ID() == leading.ID():
 			case f.IsThreshold():
 				checkContains(t, textOf(r.Answer), f.Check().Title, f.Scope)
 			default:
-				checkContains(t, textOf(r.Answer), volume.describe(f).headline())
+				checkContains(t, textOf(r.Answer), volume.Describe(f).Headline())
 			}
 		}
 	}
@@ -76,7 +79,7 @@ func TestRecordedProblems(t *testing.T) {
 
 func TestFoldedNotesAreAnnounced(t *testing.T) {
 	r := sharedReport(t, twoWarningsPath)
-	if partOf(t, r, notesTitle).Visibility != page.Verbose {
+	if partOf(t, r, checkreport.NotesTitle).Visibility != page.Verbose {
 		t.Fatal("the notes fit the screen")
 	}
 	checkContains(t, output(t, r, "text"), "the notes")
@@ -86,8 +89,8 @@ func TestFoldedNotesAreAnnounced(t *testing.T) {
 func TestAnswerNamesEachGroupAndServer(t *testing.T) {
 	groups := groupsRun(t)
 	failUnless(t, groups, "block_write.max < 1us", "")
-	checkContains(t, textOf(OfCheck(groups.Whole()).Answer), "events", "jobs", "sessions")
-	checkContains(t, valueOf(OfCheck(runningClusterRun(t).Whole()).Answer, "Also"), "fsync delay p50 (n2)")
+	checkContains(t, textOf(checkreport.Of(groups.Whole()).Answer), "events", "jobs", "sessions")
+	checkContains(t, valueOf(checkreport.Of(runningClusterRun(t).Whole()).Answer, "Also"), "fsync delay p50 (n2)")
 }
 
 func TestAnswerNamesTheProblemOfAnotherVolume(t *testing.T) {
@@ -96,7 +99,7 @@ func TestAnswerNamesTheProblemOfAnotherVolume(t *testing.T) {
 	for _, reading := range last.Rounds.Readings(metrics.Fsync) {
 		*reading.Latency = *runtest.Distribution(runtest.Ops(1000, 50*ms))
 	}
-	also := OfCheck(run).Summary.(volumesJSON).Also
+	also := checkreport.Of(run).Summary.(checkreport.VolumesJSON).Also
 	if !slices.ContainsFunc(also, func(text string) bool { return strings.HasPrefix(text, "On "+last.Name+": fsync p99: 50") }) {
 		t.Errorf("the slow fsyncs of %s are not among %q", last.Name, also)
 	}
@@ -111,7 +114,7 @@ func TestFixLeavesOutOtherObjectives(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		return valueOf(OfCheck(run.Whole()).Answer, label)
+		return valueOf(checkreport.Of(run.Whole()).Answer, label)
 	}
 	checkContains(t, fixOf(twoWarningsPath, "Also", "crash_recovery<10m"), fixOf(twoWarningsPath, "Fix"))
 	const regression = "../../docs/samples/regression.json.zst"

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"cmp"
@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/benchreport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
@@ -34,7 +36,7 @@ func TestBenchRecommendsSemaphoreSize(t *testing.T) {
 		if !test.queued {
 			withSystem(measure.SystemStats{Semaphore: &measure.SemaphoreWaits{}}, run.Rounds)
 		}
-		r := ofBench(run)
+		r := benchreport.Of(run)
 		if got := r.Summary.(map[string]any)["max_concurrent_io"]; got != test.want {
 			t.Errorf("%+v: the summary has %v", test, got)
 		}
@@ -99,7 +101,7 @@ func TestBenchAnswers(t *testing.T) {
 		if tt.incident != "" {
 			run.Incidents = []results.Incident{{Kind: tt.incident, Detail: "the detail"}}
 		}
-		r := ofBench(run)
+		r := benchreport.Of(run)
 		if isFault := slices.Contains(results.VolumeFaults, tt.incident); isFault != (r.Status == "fail") {
 			t.Errorf("%s: the status is %q", tt.name, r.Status)
 		}
@@ -110,14 +112,14 @@ func TestBenchAnswers(t *testing.T) {
 	oneSize.Cases = slices.DeleteFunc(slices.Clone(oneSize.Cases), func(c results.BenchCase) bool {
 		return c.Semaphore == 4 || c.Semaphore == 16
 	})
-	all.add(t, "the CPUs limited the slowest operation", ofBench(&oneSize))
+	all.add(t, "the CPUs limited the slowest operation", benchreport.Of(&oneSize))
 	compareGolden(t, "answers-bench.txt", all.String())
 }
 
 func TestBenchStatesTheSpread(t *testing.T) {
 	footnote := func(latencies ...time.Duration) string {
 		run := benchRun(t, []int{1}, []int{4096}, func(int, int) []measure.Round { return votes(0, latencies...) })
-		return partOf(t, ofBench(run), "vote write").Footnote
+		return partOf(t, benchreport.Of(run), "vote write").Footnote
 	}
 	checkContains(t, footnote(2*ms, ms, 3*ms), "3.00×")
 	if got := footnote(ms); strings.Contains(got, "Spread") {
@@ -129,7 +131,7 @@ func TestBenchWarnsOfCPUContention(t *testing.T) {
 	for steal, want := range map[float64]bool{0.01: false, 0.5: true} {
 		run := matrixRun(t)
 		withSystem(measure.SystemStats{CPU: &measure.CPU{Steal: steal}}, run.Rounds)
-		warning := valueOf(ofBench(run).Answer, "Warning")
+		warning := valueOf(benchreport.Of(run).Answer, "Warning")
 		if strings.Contains(warning, "50%") != want {
 			t.Errorf("steal %v: the warning is %q, want one: %v", steal, warning, want)
 		}
@@ -139,7 +141,7 @@ func TestBenchWarnsOfCPUContention(t *testing.T) {
 func TestBenchChartsEveryCase(t *testing.T) {
 	grid := sharedFile(t, samplePath("bench")).Bench
 	var curves, rateCharts int
-	for _, c := range chartsIn(ofBench(grid)) {
+	for _, c := range chartsIn(benchreport.Of(grid)) {
 		if c.X == page.ByPercentile {
 			curves += len(c.Series)
 		}
@@ -155,39 +157,39 @@ func TestBenchChartsEveryCase(t *testing.T) {
 
 // The first chart shows the value and the threshold that the answer quotes.
 func TestBenchChartShowsTheAnswer(t *testing.T) {
-	r := ofBench(sharedFile(t, samplePath("bench")).Bench)
+	r := benchreport.Of(sharedFile(t, samplePath("bench")).Bench)
 	checkContains(t, valueOf(r.Answer, "Why"), "the max latency of vote write (concurrency 64)")
 	chart := chartsIn(r)[0]
 	checkContains(t, chart.Title, "vote write max")
 	smallest := chart.Series[0]
-	checkContains(t, valueOf(r.Answer, "Why"), formatMillis(*smallest.Y[len(smallest.Y)-1])+" ms")
+	checkContains(t, valueOf(r.Answer, "Why"), prose.FormatMillis(*smallest.Y[len(smallest.Y)-1])+" ms")
 	if !slices.Contains(chart.Levels, page.Mark{Y: 2, Label: "check fails", Color: page.FailColor}) {
 		t.Errorf("the levels are %+v, want a failure from 2 s", chart.Levels)
 	}
 }
 
 func TestBenchNamesStall(t *testing.T) {
-	r := ofBench(sharedFile(t, samplePath("full-state")).Bench)
+	r := benchreport.Of(sharedFile(t, samplePath("full-state")).Bench)
 	checkContains(t, valueOf(r.Brief, "Stall"), "WriteFullState stalls for 1,203 ms")
 }
 
 // A size is not called safe for more than was tested.
 func TestBenchLimitsItsClaim(t *testing.T) {
-	withoutVotes := ofBench(sharedFile(t, samplePath("full-state")).Bench)
+	withoutVotes := benchreport.Of(sharedFile(t, samplePath("full-state")).Bench)
 	checkContains(t, valueOf(withoutVotes.Brief, "Caveat"), "Raft votes were not measured")
-	fewGroups := ofBench(benchRun(t, []int{2}, []int{4, 4096}, func(int, int) []measure.Round { return votes(0, ms, ms) }))
+	fewGroups := benchreport.Of(benchRun(t, []int{2}, []int{4, 4096}, func(int, int) []measure.Round { return votes(0, ms, ms) }))
 	checkContains(t, valueOf(fewGroups.Brief, "Caveat"), "Raft groups, so it may need a larger size")
 }
 
 func TestBenchExplainsWhySmallerSizeLooksFaster(t *testing.T) {
-	for withDefault, want := range map[time.Duration]string{27 * ms: "", 81 * ms: smallerSizeNote, 3000 * ms: ""} {
+	for withDefault, want := range map[time.Duration]string{27 * ms: "", 81 * ms: benchreport.SmallerSizeNote, 3000 * ms: ""} {
 		run := benchRun(t, []int{8, 64}, []int{16, 4096}, func(_, semaphore int) []measure.Round {
 			if semaphore == 16 {
 				return votes(ms, 27*ms)
 			}
 			return votes(0, withDefault)
 		})
-		if got := chartsIn(ofBench(run))[0].Note; got != want {
+		if got := chartsIn(benchreport.Of(run))[0].Note; got != want {
 			t.Errorf("%v with the default size: the note is %q, want %q", withDefault, got, want)
 		}
 	}
@@ -227,7 +229,7 @@ func TestBenchFitsAScreen(t *testing.T) {
 	} {
 		b := *sharedFile(t, samplePath("bench")).Bench
 		tt.change(&b)
-		checkFitsScreen(t, tt.name, ofBench(&b), tt.want...)
+		checkFitsScreen(t, tt.name, benchreport.Of(&b), tt.want...)
 	}
 }
 

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"fmt"
@@ -10,7 +10,11 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
@@ -27,7 +31,7 @@ func undecidedRun(t testing.TB) *results.Run {
 }
 
 func TestUndecidedIsNeverShownAsPassed(t *testing.T) {
-	r := OfCheck(complete(undecidedRun(t)).Whole())
+	r := checkreport.Of(complete(undecidedRun(t)).Whole())
 	checkVerdict(t, r)
 	if got := marksOf(r)["fsync"]; got != page.Undecided {
 		t.Errorf("the row is %s", got)
@@ -55,7 +59,7 @@ func TestEveryMeasurementHasOneRow(t *testing.T) {
 		}
 	}
 	for _, run := range []*results.Run{groupsRun(t), runningClusterRun(t), catchupRun(t), twoSteps, every} {
-		r := OfCheck(run.Whole())
+		r := checkreport.Of(run.Whole())
 		checkTerminal(t, r)
 		rows := map[string]int{}
 		for _, row := range partOf(t, r, "All measurements").Rows {
@@ -63,7 +67,7 @@ func TestEveryMeasurementHasOneRow(t *testing.T) {
 		}
 		for _, round := range run.Rounds {
 			for _, m := range round.Measurements {
-				if name := withDetail(string(m.Metric), m.Scope); rows[name] != 1 {
+				if name := prose.WithDetail(string(m.Metric), m.Scope); rows[name] != 1 {
 					t.Errorf("%s has %d rows", name, rows[name])
 				}
 			}
@@ -81,7 +85,7 @@ func TestStreamGroups(t *testing.T) {
 		run.Rounds[len(run.Rounds)-1].Add(
 			latency(metrics.BlockWrite, 0, ms, ms, 100).Of(name), measure.Value(metrics.Backlog, 0).Of(name))
 	}
-	r := OfCheck(run.Whole())
+	r := checkreport.Of(run.Whole())
 	checkTerminal(t, r)
 	for _, g := range run.Workload.Streams {
 		if failed := checkNamed(t, r, "backlog ("+g.Name+")").Outcome == page.Failed; failed != (g.Name == "jobs") {
@@ -98,14 +102,14 @@ func TestLongPathAndNotesFit(t *testing.T) {
 	run := corpusRun(t, "healthy")
 	run.Volume.Path = strings.Repeat("/long directory name", 20)
 	run.Notes = []string{strings.Repeat("a long note ", 40)}
-	checkTerminal(t, OfCheck(run.Whole()))
+	checkTerminal(t, checkreport.Of(run.Whole()))
 }
 
 func TestOnlySoakHasTimeline(t *testing.T) {
 	for _, soak := range []bool{true, false} {
 		run := soakRun(t)
 		run.Profile.Soak = soak
-		got := slices.ContainsFunc(OfCheck(run.Whole()).Parts, func(p page.Part) bool { return p.Title == "Results over time" })
+		got := slices.ContainsFunc(checkreport.Of(run.Whole()).Parts, func(p page.Part) bool { return p.Title == "Results over time" })
 		if got != soak {
 			t.Errorf("soak %v: has a timeline = %v", soak, got)
 		}
@@ -116,7 +120,7 @@ func TestOnlySoakHasTimeline(t *testing.T) {
 func TestNoVerdictWithoutLinux(t *testing.T) {
 	for _, run := range []*results.Run{workloadRun(t), failRun(t)} {
 		run.Host.OS = "darwin"
-		r := OfCheck(run.Whole())
+		r := checkreport.Of(run.Whole())
 		checkVerdict(t, r)
 		if outcome, hasRow := marksOf(r)["fsync"]; r.Status != "inconclusive" || !hasRow || outcome != "" {
 			t.Errorf("want unmarked latencies without a verdict:\n%s", output(t, r, "text"))
@@ -124,13 +128,13 @@ func TestNoVerdictWithoutLinux(t *testing.T) {
 	}
 	hung := hungRun(t)
 	hung.Host.OS = "windows"
-	if OfCheck(hung.Whole()).Status != "fail" {
+	if checkreport.Of(hung.Whole()).Status != "fail" {
 		t.Error("a hang must fail on every system")
 	}
 }
 
 // rowOf returns the row of "All checks" with a name, and its outcome.
-func rowOf(t *testing.T, r Report, name string) ([]string, page.CheckResult) {
+func rowOf(t *testing.T, r report.Report, name string) ([]string, page.CheckResult) {
 	t.Helper()
 	p := partOf(t, r, "All checks")
 	i := slices.IndexFunc(p.Rows, func(row []string) bool { return row[0] == name })
@@ -154,7 +158,7 @@ func TestFreeSpaceHasARow(t *testing.T) {
 	for stored, want := range map[units.Size]page.CheckResult{1 << 20: page.Passed, 1 << 50: page.Failed} {
 		run := workloadRun(t)
 		run.Workload.Streams[0].Stored = stored
-		if _, got := rowOf(t, OfCheck(run.Whole()), "free space"); got != want {
+		if _, got := rowOf(t, checkreport.Of(run.Whole()), "free space"); got != want {
 			t.Errorf("with %v stored, the row is %s, want %s", stored, got, want)
 		}
 	}
@@ -162,13 +166,13 @@ func TestFreeSpaceHasARow(t *testing.T) {
 
 func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
 	run := runtest.Read(t, corpusPath("random-reads"))
-	if _, got := rowOf(t, OfCheck(run.Whole()), "warm-up wait"); got != page.Passed {
+	if _, got := rowOf(t, checkreport.Of(run.Whole()), "warm-up wait"); got != page.Passed {
 		t.Errorf("without overload, the row is %s", got)
 	}
 	for _, reading := range run.Rounds.Readings(metrics.BlockLoad) {
 		*reading.Value = 32e6 // the workload needs 29 MB/s
 	}
-	if marks := marksOf(OfCheck(run.Whole())); marks[""] != page.Failed || marks["warm-up wait"].Mark() != "?" {
+	if marks := marksOf(checkreport.Of(run.Whole())); marks[""] != page.Failed || marks["warm-up wait"].Mark() != "?" {
 		t.Errorf("under overload, the marks are %v", marks)
 	}
 }
@@ -176,7 +180,7 @@ func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
 // The pictures count every operation that completed.
 func TestHistogramsHaveAllSamples(t *testing.T) {
 	run := corpusRun(t, "healthy")
-	p := partOf(t, OfCheck(run.Whole()), "Latency distributions")
+	p := partOf(t, checkreport.Of(run.Whole()), "Latency distributions")
 	if len(p.Rows) < 4 || len(p.Histograms) != len(p.Rows) {
 		t.Fatalf("%d rows and %d histograms", len(p.Rows), len(p.Histograms))
 	}
@@ -200,7 +204,7 @@ func TestOnlyLooserThresholdsGetACaveat(t *testing.T) {
 		if err := run.Override(runtest.Threshold(t, threshold, profiles.LevelFail)); err != nil {
 			t.Fatal(err)
 		}
-		if got := textOf(OfCheck(run.Whole()).Answer); strings.Contains(got, "looser") != want {
+		if got := textOf(checkreport.Of(run.Whole()).Answer); strings.Contains(got, "looser") != want {
 			t.Errorf("%s: the answer is %q, want a caveat: %v", threshold, got, want)
 		}
 	}
@@ -210,14 +214,14 @@ func TestOnlyLooserThresholdsGetACaveat(t *testing.T) {
 func TestInterruptedReport(t *testing.T) {
 	run := passRun(t)
 	run.Incidents = []results.Incident{{Kind: results.Interrupted, Detail: "interrupted by the user"}}
-	for _, r := range []Report{OfCheck(run.Whole()), ofPlan(&results.Plan{Check: *run})} {
+	for _, r := range []report.Report{checkreport.Of(run.Whole()), planreport.Of(&results.Plan{Check: *run})} {
 		if !r.Interrupted || len(r.Answer) != 1 || len(marksOf(r)) > 0 {
 			t.Errorf("Interrupted = %v, with the report:\n%s", r.Interrupted, output(t, r, "text"))
 		}
 		checkContains(t, outputWith(t, r, "text", everything), "✓ fsync")
 	}
 	failUnless(t, run, "fsync.p50 < 1us", "")
-	if r := OfCheck(run.Whole()); !r.Interrupted || r.Status != "fail" || marksOf(r)["fsync"] != page.Failed {
+	if r := checkreport.Of(run.Whole()); !r.Interrupted || r.Status != "fail" || marksOf(r)["fsync"] != page.Failed {
 		t.Errorf("Interrupted = %v, with the report:\n%s", r.Interrupted, output(t, r, "text"))
 	}
 }
@@ -237,7 +241,7 @@ func TestTimeChartsShadeEveryStall(t *testing.T) {
 	run.Rounds = append(run.Rounds,
 		stallingRound(metrics.IOStall, started.Add(100*time.Second), 6, 1),
 		stallingRound(metrics.BlockWrite, started.Add(100*time.Second), 10, 100)) // more than a round lists
-	charts := slices.DeleteFunc(chartsIn(OfCheck(run.Whole())), func(c page.Chart) bool { return c.Time == nil })
+	charts := slices.DeleteFunc(chartsIn(checkreport.Of(run.Whole())), func(c page.Chart) bool { return c.Time == nil })
 	if len(charts) < 2 {
 		t.Fatalf("%d time charts, want those of all steps and of block writes", len(charts))
 	}
@@ -264,7 +268,7 @@ func TestTimeChartMarksHangAndSlowdown(t *testing.T) {
 
 // A chart has few colors, so its lines must not multiply with the stream groups.
 func TestPercentileChartHasOneCurvePerMetric(t *testing.T) {
-	if c := chartsIn(OfCheck(groupsRun(t).Whole()))[0]; c.X != page.ByPercentile || len(c.Series) != 2 {
+	if c := chartsIn(checkreport.Of(groupsRun(t).Whole()))[0]; c.X != page.ByPercentile || len(c.Series) != 2 {
 		t.Errorf("%q has %d curves, want those of fsync and block write", c.Title, len(c.Series))
 	}
 }

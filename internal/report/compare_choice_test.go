@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"path/filepath"
@@ -8,6 +8,9 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/testutil/runtest"
@@ -33,14 +36,14 @@ const (
 func TestChoiceHasItsReasonAndCost(t *testing.T) {
 	t.Parallel()
 	c := newComparison(t, compare.Options{}, savedGroup(t, lowIOPSFile), savedGroup(t, slowTailFile))
-	r := OfComparison(c)
+	r := comparereport.Of(c)
 	compareGolden(t, "choice.txt", output(t, r, "text"))
 	checkContains(t, outputWith(t, r, "text", quiet),
 		"Choose slow-tail. It has 4,999 IOPS, while low-iops has 601 IOPS and the workload needs 647 IOPS.",
 		"But It has slow fsyncs. The fsync p99 is 96.1 ms on slow-tail, against 3.93 ms on low-iops")
 	checkContains(t, output(t, r, "text"), "Also: start-up after a crash")
 	for _, candidate := range c.Candidates {
-		checkContains(t, output(t, r, "text"), candidate.Name+": "+newCheckBuilder(candidate.Worst.Run).worstProblem().headline())
+		checkContains(t, output(t, r, "text"), candidate.Name+": "+checkreport.NewBuilder(candidate.Worst.Run).WorstProblem().Headline())
 	}
 }
 
@@ -56,10 +59,10 @@ func TestComparisonOfTwoChecksFitsAScreen(t *testing.T) {
 	for i, first := range groups {
 		for _, second := range groups[i+1:] {
 			ranking := newComparison(t, compare.Options{}, first, second)
-			reports := []Report{OfComparison(ranking)}
+			reports := []report.Report{comparereport.Of(ranking)}
 			ranking.RequireAll()
-			reports = append(reports, OfComparison(ranking),
-				OfComparison(newComparison(t, compare.Options{Reference: first.Name, Gated: true}, first, second)))
+			reports = append(reports, comparereport.Of(ranking),
+				comparereport.Of(newComparison(t, compare.Options{Reference: first.Name, Gated: true}, first, second)))
 			for _, r := range reports {
 				text := output(t, r, "text")
 				checkWidth(t, text)
@@ -80,24 +83,24 @@ func TestQuietComparisonNamesFailedRun(t *testing.T) {
 		group("a", complete(passRun(t))), group("b", complete(warnRun(t))), group("broken", failed), {Name: "pending"},
 	}
 	for _, o := range []compare.Options{{}, {Reference: "a"}, {Reference: "a", Gated: true}, {Reference: "broken", Gated: true}} {
-		brief := strings.Join(strings.Fields(outputWith(t, OfComparison(newComparison(t, o, groups...)), "text", quiet)), " ")
+		brief := strings.Join(strings.Fields(outputWith(t, comparereport.Of(newComparison(t, o, groups...)), "text", quiet)), " ")
 		if !strings.Contains(brief, "broken (FAIL)") && !strings.Contains(brief, "Failure in broken") {
 			t.Errorf("%+v: %s", o, brief)
 		}
 	}
 	regressed := complete(passRun(t))
 	regressed.Gate = &results.Gate{Status: results.Fail}
-	ranking := OfComparison(newComparison(t, compare.Options{}, groups[0], group("older", regressed)))
+	ranking := comparereport.Of(newComparison(t, compare.Options{}, groups[0], group("older", regressed)))
 	checkContains(t, outputWith(t, ranking, "text", quiet), "older (regressed from its history)")
-	checkContains(t, outputWith(t, OfTrend(trendOf(failed)), "text", quiet), "Failure in the latest run")
+	checkContains(t, outputWith(t, comparereport.OfTrend(trendOf(failed)), "text", quiet), "Failure in the latest run")
 }
 
 func TestRequiringAllKeepsTheChoice(t *testing.T) {
 	c := newComparison(t, compare.Options{},
 		group("a", complete(passRun(t))), group("b", complete(warnRun(t))), compare.Group{Name: "pending"})
-	want := valueOf(OfComparison(c).Answer, "Choose")
+	want := valueOf(comparereport.Of(c).Answer, "Choose")
 	c.RequireAll()
-	r := OfComparison(c)
+	r := comparereport.Of(c)
 	if got := valueOf(r.Answer, "Choose"); got != want || got == "" || r.Answer[0].Name != "INCONCLUSIVE" {
 		t.Errorf("the answer is %v, want INCONCLUSIVE and %q", r.Answer, want)
 	}
@@ -118,16 +121,16 @@ func TestNoChoiceBetweenDifferentSettings(t *testing.T) {
 		if c.Recommended != "" || *c.Status != results.Inconclusive {
 			t.Errorf("%s: %q is recommended, with the status %s", setting, c.Recommended, c.Status)
 		}
-		checkContains(t, OfComparison(c).Answer[0].Value, "differ in "+setting)
+		checkContains(t, comparereport.Of(c).Answer[0].Value, "differ in "+setting)
 	}
 }
 
 func TestVolumesTogetherKeepTheirWords(t *testing.T) {
 	t.Parallel()
 	pool := runtest.Pool(t, runtest.Rates{IOPS: 600, Throughput: 900e6})
-	r := OfComparison(newComparison(t, compare.Options{},
+	r := comparereport.Of(newComparison(t, compare.Options{},
 		group("pool", pool.Volumes[0]), group("larger", runtest.Pool(t, runtest.Rates{IOPS: 9000, Throughput: 900e6}).Volumes[0])))
-	checkContains(t, output(t, r, "text"), "pool: "+OfCheck(pool).Answer[0].Value, "Choose larger", "share a limit")
+	checkContains(t, output(t, r, "text"), "pool: "+checkreport.Of(pool).Answer[0].Value, "Choose larger", "share a limit")
 }
 
 func TestLargestDifferenceOfBenchmarksComesFirst(t *testing.T) {
@@ -157,7 +160,7 @@ func TestBenchmarkThatFailedAtOnceIsCompared(t *testing.T) {
 func TestRegressedRunIsNotChosenOverItsEqual(t *testing.T) {
 	t.Parallel()
 	regressed := savedGroup(t, "../../docs/samples/regression.json.zst")
-	r := OfComparison(newComparison(t, compare.Options{}, regressed, group("unchanged", regressed.Runs[0].Run.WithoutGate())))
+	r := comparereport.Of(newComparison(t, compare.Options{}, regressed, group("unchanged", regressed.Runs[0].Run.WithoutGate())))
 	checkContains(t, output(t, r, "text"), "REGRESSED", "Choose unchanged, because regression has regressed")
 	checkContains(t, output(t, r, "csv"), "pass,fail,")
 }
@@ -165,6 +168,6 @@ func TestRegressedRunIsNotChosenOverItsEqual(t *testing.T) {
 func TestRegressionNamesTheOverload(t *testing.T) {
 	t.Parallel()
 	options := compare.Options{Reference: "slow-tail", Gated: true}
-	r := OfComparison(newComparison(t, options, savedGroup(t, slowTailFile), savedGroup(t, lowIOPSFile)))
+	r := comparereport.Of(newComparison(t, options, savedGroup(t, slowTailFile), savedGroup(t, lowIOPSFile)))
 	checkContains(t, valueOf(r.Answer, "Also"), "too few IOPS", "647", "601")
 }

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/results/measure"
@@ -26,7 +28,7 @@ func fsyncRun(t *testing.T, median, longest time.Duration) *results.Run {
 
 func TestComparisonNamesTradeOff(t *testing.T) {
 	for _, o := range []compare.Options{{}, {Reference: "steady", Gated: true}} {
-		r := OfComparison(newComparison(t, o,
+		r := comparereport.Of(newComparison(t, o,
 			group("steady", fsyncRun(t, 6*ms, 9*ms)), group("spiky", fsyncRun(t, 3*ms, 40*ms))))
 		checkContains(t, textOf(r.Brief), "The fsync p50 is 3.00 ms on spiky, against 6.0", "The fsync p99", "on steady, against")
 		if curves := chartsIn(r)[0].Series; len(curves) != 2 || curves[0].Color == curves[1].Color {
@@ -39,15 +41,15 @@ func TestComparisonHasOneValueInEveryFormat(t *testing.T) {
 	slow := fsyncRun(t, 6*ms, 9*ms)
 	warnUnless(t, slow, "fsync.p50 < 2ms", "")
 	c := newComparison(t, compare.Options{}, group("a", fsyncRun(t, ms, 2*ms), slow, fsyncRun(t, ms, 2*ms)))
-	r := OfComparison(c)
+	r := comparereport.Of(c)
 	want := slow.Rounds.Readings(metrics.Fsync).Percentiles()
 	if got := c.Candidates[0].Metrics[metrics.Fsync]; *got.P50 != *want.P50 {
 		t.Errorf("the p50 of the JSON is %v, want %v", *got.P50, *want.P50)
 	}
-	if got := partOf(t, r, "Latency distributions").Rows[0]; !slices.Equal(got[1:], overlayCells("a", want)) {
-		t.Errorf("the row is %q, want %q", got, overlayCells("a", want))
+	if got := partOf(t, r, "Latency distributions").Rows[0]; !slices.Equal(got[1:], comparereport.OverlayCells("a", want)) {
+		t.Errorf("the row is %q, want %q", got, comparereport.OverlayCells("a", want))
 	}
-	checkContains(t, strings.Join(r.Records[1], ","), strings.Join(percentileFields(want), ","))
+	checkContains(t, strings.Join(r.Records[1], ","), strings.Join(report.PercentileFields(want), ","))
 }
 
 // benchGroup returns a candidate with one benchmark, whose test cases all have the same rounds.
@@ -57,13 +59,13 @@ func benchGroup(t *testing.T, name string, concurrencies []int, measured []measu
 	return compare.Group{Name: name, Runs: []compare.SavedRun{compare.NewSavedBench(b, name+".json")}}
 }
 
-func ofBenchGroups(t *testing.T, groups ...compare.Group) Report {
+func ofBenchGroups(t *testing.T, groups ...compare.Group) report.Report {
 	t.Helper()
 	b, err := compare.NewBenchmarks(groups, compare.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return OfBenchmarks(b)
+	return comparereport.OfBenchmarks(b)
 }
 
 func voteRounds(median, longest time.Duration) []measure.Round {
@@ -74,7 +76,7 @@ func TestBenchComparisonFormats(t *testing.T) {
 	const markup = "=<b>*spiky*</b>"
 	r := ofBenchGroups(t,
 		benchGroup(t, "steady", []int{1, 8}, voteRounds(6*ms, 9*ms)), benchGroup(t, markup, []int{1, 8, 64}, voteRounds(3*ms, 40*ms)))
-	checkFormats(t, "benchmarks", r, BenchComparisonFormats)
+	checkFormats(t, "benchmarks", r, report.BenchComparisonFormats)
 	for _, format := range []string{"html", "markdown"} {
 		if strings.Contains(output(t, r, format), "<b>*spiky") {
 			t.Errorf("the %s does not escape a name", format)

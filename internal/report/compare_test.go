@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"errors"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/results/measure"
@@ -65,7 +67,7 @@ func TestCandidateProblemNamesFailedRun(t *testing.T) {
 		failUnless(t, s.Run, "fsync.p50 < 2ms", "")
 	}
 	c := newComparison(t, compare.Options{}, g)
-	got := textOf(partOf(t, OfComparison(c), "From their reports").Lines)
+	got := textOf(partOf(t, comparereport.Of(c), "From their reports").Lines)
 	if !c.Candidates[0].Fails() || !strings.Contains(got, "The worst of 5 runs is a-1") {
 		t.Errorf("verdict = %s, problem = %q; want a failure, and a problem that names a-1", c.Candidates[0].Verdict, got)
 	}
@@ -76,16 +78,16 @@ func TestCandidateProblemOfEarlierRun(t *testing.T) {
 	later := passRun(t)
 	later.Started = started.Add(time.Hour)
 	c := newComparison(t, compare.Options{}, group("a", hungRun(t), later))
-	checkContains(t, textOf(partOf(t, OfComparison(c), "From their reports").Lines), "nobarrier")
-	checkContains(t, checkNamed(t, OfComparison(c), "a: I/O hang").Message, "9 s")
+	checkContains(t, textOf(partOf(t, comparereport.Of(c), "From their reports").Lines), "nobarrier")
+	checkContains(t, checkNamed(t, comparereport.Of(c), "a: I/O hang").Message, "9 s")
 }
 
 func TestGroupingWarnings(t *testing.T) {
-	if got := GroupingWarnings(compare.Grouping{By: []string{"class"}}); got != nil {
+	if got := comparereport.GroupingWarnings(compare.Grouping{By: []string{"class"}}); got != nil {
 		t.Errorf("got %q, want no warning", got)
 	}
 	how := compare.Grouping{Duplicates: [][2]string{{"b.json", "a.json"}}, Unlabeled: 3, By: []string{"class", "node"}}
-	checkContains(t, strings.Join(GroupingWarnings(how), "\n"),
+	checkContains(t, strings.Join(comparereport.GroupingWarnings(how), "\n"),
 		"b.json was left out: it is the same run as a.json", "3 runs without a class/node label")
 }
 
@@ -107,8 +109,8 @@ func TestComparisonFormats(t *testing.T) {
 	regression := newComparison(t, regressionGate, group("base", complete(scaledRun(t, 1))), group("new", complete(slower)))
 
 	for name, c := range map[string]*compare.Comparison{"ranking": rankingOfAll(t), "regression": regression} {
-		r := OfComparison(c)
-		checkFormats(t, name, r, ComparisonFormats)
+		r := comparereport.Of(c)
+		checkFormats(t, name, r, report.ComparisonFormats)
 		for _, format := range []string{"html", "markdown"} {
 			if strings.Contains(output(t, r, format), "<b>*slow") {
 				t.Errorf("the %s of %s does not escape a name", format, name)
@@ -135,7 +137,7 @@ func TestComparisonAnswers(t *testing.T) {
 
 	var all answers
 	add := func(name string, o compare.Options, groups ...compare.Group) {
-		r := OfComparison(newComparison(t, o, groups...))
+		r := comparereport.Of(newComparison(t, o, groups...))
 		checkEffects(t, r, statusEffects(r.Summary.(*compare.Comparison).Status))
 		all.add(t, name, r)
 	}

@@ -8,13 +8,15 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/page"
+	"storebench/internal/report/plot"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
 )
 
-// catchupParts returns a sentence on the slowest catch-up of each step that has recorded its size.
-func catchupParts(rec *results.Recording) (parts []page.Part) {
+// CatchupParts returns a sentence on the slowest catch-up of each step that has recorded its size.
+func CatchupParts(rec *results.Recording) (parts []page.Part) {
 	for _, step := range rec.Steps {
 		times := rec.Rounds.OfStep(step.Name).Readings(metrics.CatchupTime)
 		if len(times) == 0 || step.Load == nil || step.Load.Stored() == 0 {
@@ -26,10 +28,10 @@ func catchupParts(rec *results.Recording) (parts []page.Part) {
 			outcome = "had not finished after"
 		}
 		streams := units.Plural(step.Load.StreamCount(), "stream")
-		elapsed := formatMetric(metrics.CatchupTime, slowest.Elapsed, units.Seconds)
+		elapsed := prose.FormatMetric(metrics.CatchupTime, slowest.Elapsed, units.Seconds)
 		text := fmt.Sprintf("%s: copying %s in %s %s %s", step.Name, step.Load.Stored().Human(), streams, outcome, elapsed)
 		if speeds := (measure.Rounds{*slowest.Round}).Readings(metrics.CatchupSpeed).Values(); len(speeds) > 0 {
-			text += ", at " + formatValue(speeds[0], units.BytesPerSecond)
+			text += ", at " + prose.FormatValue(speeds[0], units.BytesPerSecond)
 		}
 		parts = append(parts, page.Part{Text: text + "."})
 	}
@@ -63,7 +65,7 @@ func (c composition) rows() (rows []compositionRow) {
 			if mib == 0 {
 				continue
 			}
-			name := factorName(factor)
+			name := FactorName(factor)
 			row := slices.IndexFunc(rows, func(r compositionRow) bool { return r.name == name })
 			if row < 0 {
 				row = len(rows)
@@ -79,10 +81,10 @@ func (c composition) rows() (rows []compositionRow) {
 	return append(rows, remainder)
 }
 
-func factorName(p measure.MemoryPart) string { return cmp.Or(p.Description, p.Name) }
+func FactorName(p measure.MemoryPart) string { return cmp.Or(p.Description, p.Name) }
 
-// compositionParts returns a table for each step that has measured the factors of its servers' memory.
-func compositionParts(rec *results.Recording) (parts []page.Part) {
+// CompositionParts returns a table for each step that has measured the factors of its servers' memory.
+func CompositionParts(rec *results.Recording) (parts []page.Part) {
 	for _, step := range rec.Steps {
 		readings := rec.Rounds.OfStep(step.Name).Readings(metrics.CatchupMemory)
 		c := composition{title: step.Name + ": " + metrics.CatchupMemory.Title() + ", by factor (MiB)"}
@@ -100,20 +102,20 @@ func compositionParts(rec *results.Recording) (parts []page.Part) {
 
 // part returns the composition as a table with a total row. Its charts show each server's memory over time.
 func (c composition) part() page.Part {
-	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Footnote: compositionLegend}
+	p := page.Part{Title: c.title, Columns: []string{"factor"}, KeepTogether: true, Footnote: CompositionLegend}
 	totals := []string{"Total"}
 	var charts []*page.Chart
 	for _, column := range c.columns {
 		p.Columns = append(p.Columns, "#"+column.Scope)
 		totals = append(totals, units.Comma(wholeMiB(*column.Value)))
 		if column.Series != nil { // it has samples over time
-			charts = append(charts, stackChart(column))
+			charts = append(charts, StackChart(column))
 		}
 	}
 	for _, row := range c.rows() {
 		cells := []string{row.name}
 		for i, mib := range row.mib {
-			cell := missing
+			cell := prose.Missing
 			if len(c.columns[i].Parts) > 0 {
 				cell = units.Comma(mib)
 			}
@@ -122,23 +124,23 @@ func (c composition) part() page.Part {
 		p.Rows = append(p.Rows, cells)
 	}
 	p.Rows = append(p.Rows, totals)
-	p.Charts = chartsOf(charts...)
+	p.Charts = plot.ChartsOf(charts...)
 	return p
 }
 
-// compositionLegend explains the columns, and where their values come from.
-const compositionLegend = "Each column is that server's highest resident memory in any round; " +
+// CompositionLegend explains the columns, and where their values come from.
+const CompositionLegend = "Each column is that server's highest resident memory in any round; " +
 	"behind is the one that catches up, on the volume. " +
 	"Factors are estimated from a heap profile near that peak, so a difference can be negative."
 
-// stackChart plots a server's memory during a round as stacked areas: the largest factors from the bottom up,
+// StackChart plots a server's memory during a round as stacked areas: the largest factors from the bottom up,
 // and the remainder on top.
-func stackChart(round measure.Reading) *page.Chart {
+func StackChart(round measure.Reading) *page.Chart {
 	const maxFactors = 5
 	c := &page.Chart{
 		X: page.BySeconds, XLabel: "time since the start of the round", Unit: units.Bytes, Stacked: true,
 		Events: []page.Mark{{Label: "start", Color: page.InkColor}, {X: round.Elapsed, Label: "end", Color: page.InkColor}},
-		Title:  withDetail("Memory", round.Scope) + " over time, by factor",
+		Title:  prose.WithDetail("Memory", round.Scope) + " over time, by factor",
 	}
 	addArea := func(label string, values []float64) {
 		s := page.Series{Label: label, Color: page.SeriesColor(len(c.Series))}
@@ -152,7 +154,7 @@ func stackChart(round measure.Reading) *page.Chart {
 	for _, p := range round.Parts {
 		hasAllSamples := len(p.Values) == len(remainder)
 		if hasAllSamples && len(c.Series) < maxFactors {
-			addArea(factorName(p), p.Values)
+			addArea(FactorName(p), p.Values)
 			for i, value := range p.Values {
 				remainder[i] -= value
 			}

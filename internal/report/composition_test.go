@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
@@ -38,7 +40,7 @@ func memoryOfServers() []measure.Round {
 
 // Each column adds up to the server's highest round. A server without a profile has only a total.
 func TestCompositionTable(t *testing.T) {
-	got := compositionParts(&catchupRun(t).Recording)[0].Rows
+	got := report.CompositionParts(&catchupRun(t).Recording)[0].Rows
 	want := [][]string{
 		{"Held by caches", "1,180", "30", "-"},
 		{"Held by queues", "0", "70", "-"},
@@ -57,7 +59,7 @@ func TestStackChart(t *testing.T) {
 	column := measure.Reading{Round: &measure.Round{Elapsed: 2}, Measurement: measure.Value(metrics.CatchupMemory, 8)}
 	column.Series = &measure.Series{Interval: 1, Before: 1, Values: []float64{3, 8, 6, 4}}
 	column.Parts = []measure.MemoryPart{{Name: "caches", Bytes: 5, Values: []float64{2, 5, 6, 1}}}
-	got, err := json.Marshal(stackChart(column).Series)
+	got, err := json.Marshal(report.StackChart(column).Series)
 	want := `[{"label":"caches","color":"s0","x":[-1,0,1,2],"y":[2,5,6,1]},` +
 		`{"label":"Other","color":"s1","x":[-1,0,1,2],"y":[1,3,0,3]}]`
 	if err != nil || string(got) != want {
@@ -69,11 +71,11 @@ func TestStackChart(t *testing.T) {
 func TestCheckFoldsComposition(t *testing.T) {
 	check := runtest.ReadFile(t, "../results/testdata/verdicts/reduced-catchup.json.zst").Check
 	var showsTime, foldsFactors bool
-	for _, p := range OfCheck(check).Page.Parts {
+	for _, p := range checkreport.Of(check).Page.Parts {
 		if strings.Contains(p.Text, "took 7.40 s") {
 			showsTime = p.Visibility == page.Shown
 		}
-		if p.Footnote == compositionLegend {
+		if p.Footnote == report.CompositionLegend {
 			foldsFactors = p.Visibility == page.Folded
 		}
 	}

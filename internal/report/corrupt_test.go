@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"bytes"
@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/report"
+	"storebench/internal/report/comparereport"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/results/system"
@@ -29,7 +32,7 @@ func TestCorruptFields(t *testing.T) {
 		t.Run(fixture.name, func(t *testing.T) {
 			t.Parallel()
 			var tree any
-			unmarshal(t, output(t, OfFile(fixture.make(t)), "json"), &tree)
+			unmarshal(t, output(t, savedreport.Of(fixture.make(t)), "json"), &tree)
 			formats := []string{"text", "summary"}
 			if slices.Contains([]string{"fail", "soak", "bench"}, fixture.name) { // all pages would take too long
 				formats = append(formats, "html", "junit")
@@ -84,7 +87,7 @@ func TestTrialUnlikeCheck(t *testing.T) {
 	} {
 		plan := planRun(t)
 		change(&plan.Trials[1].Run)
-		if err := renderCatchingPanic(results.File{Plan: plan}, PlanFormats); err != nil {
+		if err := renderCatchingPanic(results.File{Plan: plan}, report.PlanFormats); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -163,7 +166,7 @@ func renderCatchingPanic(file results.File, formats []string) (err error) {
 			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
 		}
 	}()
-	r := OfFile(file)
+	r := savedreport.Of(file)
 	for _, format := range formats {
 		_ = r.Write(io.Discard, format, everything)
 	}
@@ -171,7 +174,7 @@ func renderCatchingPanic(file results.File, formats []string) (err error) {
 		other := *file.Check.Volumes[0]
 		groups := []compare.Group{group("base", file.Check.Volumes[0]), group("new", &other)}
 		if c, err := compare.New(groups, regressionGate); err == nil {
-			_ = OfComparison(c).Write(io.Discard, "text", everything)
+			_ = comparereport.Of(c).Write(io.Discard, "text", everything)
 		}
 	}
 	return nil

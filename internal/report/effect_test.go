@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"encoding/xml"
@@ -11,7 +11,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/compare"
@@ -46,7 +50,7 @@ func verdictEffects(v evaluate.Verdict) effects {
 	return want
 }
 
-func readJUnit(t *testing.T, r Report, o page.Options) (suites junit.Testsuites) {
+func readJUnit(t *testing.T, r report.Report, o page.Options) (suites junit.Testsuites) {
 	t.Helper()
 	if err := xml.Unmarshal([]byte(outputWith(t, r, "junit", o)), &suites); err != nil {
 		t.Fatal(err)
@@ -55,7 +59,7 @@ func readJUnit(t *testing.T, r Report, o page.Options) (suites junit.Testsuites)
 }
 
 // checkEffects asserts that the exit code, JUnit and the annotations of r all have the wanted effects.
-func checkEffects(t *testing.T, r Report, wanted effects) {
+func checkEffects(t *testing.T, r report.Report, wanted effects) {
 	t.Helper()
 	for warningsFail, want := range map[bool]page.Effect{false: wanted.usual, true: wanted.warningsFail} {
 		o := page.Options{WarningsFail: warningsFail}
@@ -99,7 +103,7 @@ func checkEffects(t *testing.T, r Report, wanted effects) {
 }
 
 // checkVerdict asserts that the report of a result file agrees with the evaluation of that file.
-func checkVerdict(t *testing.T, r Report) {
+func checkVerdict(t *testing.T, r report.Report) {
 	t.Helper()
 	switch {
 	case r.File.Check != nil:
@@ -113,10 +117,10 @@ func checkVerdict(t *testing.T, r Report) {
 
 // checkMarks asserts that the headline of a check and its worst marked row are those of its verdict, and that any
 // verdict but a pass comes with a cause and a fix.
-func checkMarks(t *testing.T, r Report) {
+func checkMarks(t *testing.T, r report.Report) {
 	t.Helper()
 	verdict := *r.File.Verdict
-	if r.Status != verdict.String() || r.Answer[0].Name != statusLabel(verdict) {
+	if r.Status != verdict.String() || r.Answer[0].Name != prose.StatusLabel(verdict) {
 		t.Errorf("the status is %s and the headline %v, want %s", r.Status, r.Answer[0], verdict)
 	}
 	if r.Interrupted {
@@ -158,9 +162,9 @@ func TestEffectOfRankings(t *testing.T) {
 		for _, second := range groups[i+1:] {
 			t.Run(first.Name+" and "+second.Name, func(t *testing.T) {
 				c := newComparison(t, compare.Options{}, first, second)
-				checkEffects(t, OfComparison(c), statusEffects(c.Status))
+				checkEffects(t, comparereport.Of(c), statusEffects(c.Status))
 				c.RequireAll()
-				checkEffects(t, OfComparison(c), statusEffects(c.Status))
+				checkEffects(t, comparereport.Of(c), statusEffects(c.Status))
 			})
 		}
 	}
@@ -176,7 +180,7 @@ func TestSkippedStepIsIncomplete(t *testing.T) {
 		for _, volume := range run.Volumes {
 			volume.Steps = append(volume.Steps, results.Step{Name: "dir-sync", Skipped: true})
 		}
-		r := OfCheck(run)
+		r := checkreport.Of(run)
 		if want := max(fixture.want, results.Incomplete); *r.File.Verdict != want {
 			t.Errorf("%s with a skipped step is %s, want %s", fixture.name, r.Status, want)
 		}
@@ -189,7 +193,7 @@ func TestCheckPerGroupAndLevel(t *testing.T) {
 	run := groupsRun(t)
 	failUnless(t, run, "block_write.p99 < 1s", "")
 	got := map[string]page.CheckResult{}
-	for _, c := range OfCheck(run.Whole()).Checks {
+	for _, c := range checkreport.Of(run.Whole()).Checks {
 		if c.Group == "workload" {
 			got[c.Name] = c.Outcome
 		}
@@ -219,7 +223,7 @@ func TestJUnitSuitePerClass(t *testing.T) {
 	c.RequireAll()
 	for _, warningsFail := range []bool{false, true} {
 		passed := map[string]bool{}
-		for _, suite := range readJUnit(t, OfComparison(c), page.Options{WarningsFail: warningsFail}).Suites {
+		for _, suite := range readJUnit(t, comparereport.Of(c), page.Options{WarningsFail: warningsFail}).Suites {
 			passed[suite.Name] = suite.Tests > 0 && suite.Failures+suite.Errors == 0
 		}
 		want := map[string]bool{

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 )
@@ -13,7 +13,7 @@ import (
 func Example() {
 	run := &results.Run{}
 	run.Incidents = []results.Incident{{Kind: results.Interrupted, Detail: "Ctrl-C"}}
-	if err := report.OfCheck(run.Whole()).Write(os.Stdout, "brief", page.Options{}); err != nil {
+	if err := checkreport.Of(run.Whole()).Write(os.Stdout, "brief", page.Options{}); err != nil {
 		fmt.Println(err)
 	}
 	// Output:

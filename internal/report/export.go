@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"time"
 
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/export"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
@@ -12,18 +11,18 @@ import (
 
 // statistic is a percentile or the max of a latency, with its name in the JSON summary.
 type statistic struct {
-	name    string
-	seconds *float64 // nil if there were too few samples
+	Name    string
+	Seconds *float64 // nil if there were too few samples
 }
 
-// statisticsOf returns the statistics that every export has of a latency.
-func statisticsOf(p measure.Percentiles) []statistic {
+// StatisticsOf returns the statistics that every export has of a latency.
+func StatisticsOf(p measure.Percentiles) []statistic {
 	return []statistic{{"p50", p.P50}, {"p99", p.P99}, {"p999", p.P999}, {"max", p.Max}}
 }
 
-// exportedSettings returns the settings of a benchmark's test case, under the names of their CSV columns. A setting that
+// ExportedSettings returns the settings of a benchmark's test case, under the names of their CSV columns. A setting that
 // does not apply has an empty value.
-func exportedSettings(s results.Settings) []export.Setting {
+func ExportedSettings(s results.Settings) []export.Setting {
 	return []export.Setting{
 		{Name: "concurrency", Value: formatSetting(s.Concurrency)},
 		{Name: "io_semaphore", Value: formatSetting(s.Semaphore)},
@@ -40,17 +39,5 @@ func formatSetting(n int) string {
 	return strconv.Itoa(n)
 }
 
-// formatTimestamp formats a time for other programs, in UTC.
-func formatTimestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// latency returns the percentiles of a latency, and whether the run has any operation of that kind.
-func (m metricsJSON) latency(metric metrics.Metric) (p measure.Percentiles, measured bool) {
-	p, _ = m[metric].(measure.Percentiles)
-	return p, p.Count > 0
-}
-
-// number returns the value of a metric that is not a latency, or nil if it was not measured.
-func (m metricsJSON) number(metric metrics.Metric) *float64 {
-	value, _ := m[metric].(*float64)
-	return value
-}
+// FormatTimestamp formats a time for other programs, in UTC.
+func FormatTimestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -18,8 +18,12 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/compare"
@@ -105,7 +109,7 @@ func TestPrometheusHasValuesOfSummary(t *testing.T) {
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			file := runtest.ReadFile(t, path)
-			r := report.OfFile(file)
+			r := savedreport.Of(file)
 			want := samplesOfSummary(summaryValues(t, r))
 			want["run_timestamp_seconds"] = float64(file.Recording().Started.Unix())
 			got := sampleValues(t, r, "verdict", "operation", "stat", "check", "subject", "outcome", "metric")
@@ -181,7 +185,7 @@ func TestPrometheusOfBenchmark(t *testing.T) {
 	file := sampleFile(t, "bench")
 	unmeasured := results.BenchCase{Step: "never ran", Probe: "fsync", Metric: "fsync", Settings: results.Settings{Concurrency: 999}}
 	file.Bench.Cases = append(file.Bench.Cases, unmeasured)
-	r := report.OfFile(file)
+	r := savedreport.Of(file)
 	summary := summaryValues(t, r)
 	samples := sampleValues(t, r, "probe", "concurrency", "io_semaphore", "stat")
 	for sample, path := range map[string]string{
@@ -226,7 +230,7 @@ func benchstatResults(t *testing.T, r report.Report) map[string][]*benchfmt.Resu
 func TestBenchstatHasOneSamplePerRound(t *testing.T) {
 	file := sampleFile(t, "bench")
 	file.Bench.Labels = map[string]string{"class": "a\nclass: b"}
-	r := report.OfFile(file)
+	r := savedreport.Of(file)
 	byName := benchstatResults(t, r)
 	if len(byName) != len(file.Bench.Cases) {
 		t.Errorf("got %d benchmarks for %d cells", len(byName), len(file.Bench.Cases))
@@ -274,7 +278,7 @@ func TestExportsOfFailedBenchmark(t *testing.T) {
 		if tt.incident == results.OutOfMemory {
 			file.Bench.Incidents = file.Bench.Incidents[1:]
 		}
-		r := report.OfFile(file)
+		r := savedreport.Of(file)
 		samples := sampleValues(t, r, "check", "outcome", "problem", "probe", "concurrency", "io_semaphore", "stat")
 		if samples["bench_failed"] != 1.0 || samples["check_outcome "+tt.outcome] != 1.0 {
 			t.Errorf("%s is not in:\n%.1000s", name, exported(t, r, "prometheus"))
@@ -305,7 +309,7 @@ func TestPrometheusOfGate(t *testing.T) {
 		{firstNight, map[string]any{"check_outcome regression skipped": 1.0, "regressed write_iops": nil}},
 		{pool, map[string]any{"check_outcome regression failed": 1.0, "regressed read_throughput": 1.0}},
 	} {
-		samples := sampleValues(t, report.OfFile(tt.file), "volume", "verdict", "operation", "stat", "check", "subject", "outcome", "metric")
+		samples := sampleValues(t, savedreport.Of(tt.file), "volume", "verdict", "operation", "stat", "check", "subject", "outcome", "metric")
 		for key, want := range tt.want {
 			if samples[key] != want {
 				t.Errorf("%s is %v, want %v", key, samples[key], want)
@@ -323,9 +327,9 @@ func TestJSONOfGateWithoutBaseline(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, r := range map[string]report.Report{
-		".gate.status":                  report.OfCheck(run),
-		".candidates.0.gate.status":     report.OfComparison(ranking),
-		".volumes.0.runs.0.gate.status": report.OfTrend(compare.NewTrend(sources, results.Tool{})),
+		".gate.status":                  checkreport.Of(run),
+		".candidates.0.gate.status":     comparereport.Of(ranking),
+		".volumes.0.runs.0.gate.status": comparereport.OfTrend(compare.NewTrend(sources, results.Tool{})),
 	} {
 		if got := summaryValues(t, r)[path]; got != "skipped" {
 			t.Errorf("%s is %v, want skipped", path, got)
@@ -335,7 +339,7 @@ func TestJSONOfGateWithoutBaseline(t *testing.T) {
 
 // The CPUs limited the IOPS of the sample, so the part that its workload uses is an upper bound.
 func TestJSONOfUpperBound(t *testing.T) {
-	summary := summaryValues(t, report.OfFile(sampleFile(t, "check")))
+	summary := summaryValues(t, savedreport.Of(sampleFile(t, "check")))
 	var threshold string
 	for path, value := range summary {
 		if value == "iops_share" && strings.HasPrefix(path, ".thresholds.") {
@@ -381,7 +385,7 @@ func TestCSVOfEveryReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	requirements, err := report.NewRequirements(capacity.Request{Workload: check.Run.Workload, Thresholds: check.Run.Thresholds}, nil)
+	requirements, err := planreport.NewRequirements(capacity.Request{Workload: check.Run.Workload, Thresholds: check.Run.Thresholds}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -396,7 +400,7 @@ func TestCSVOfEveryReport(t *testing.T) {
 		numbers []number          // more fields of that row
 	}{
 		"check": {
-			report.OfFile(labeled("slow")),
+			savedreport.Of(labeled("slow")),
 			map[string]string{
 				"metric": "block_write", "samples": "40010", "threshold": "block_write.max < 1s", "outcome": "warned",
 				"verdict": "fail", "volume": "/mnt/volume", "labels": "class==slow team=a", "date": "2027-01-04T04:36:18Z",
@@ -404,12 +408,12 @@ func TestCSVOfEveryReport(t *testing.T) {
 			[]number{{"p50_ms", ".metrics.block_write.p50", 1e3}, {"p999_ms", ".metrics.block_write.p999", 1e3}},
 		},
 		"too few samples": {
-			report.OfFile(labeled("slow")),
+			savedreport.Of(labeled("slow")),
 			map[string]string{"metric": "last_checksum", "p99_ms": "", "threshold": ""},
 			[]number{{"max_ms", ".metrics.last_checksum.max", 1e3}},
 		},
 		"plan": {
-			report.OfFile(labeled("capacity")),
+			savedreport.Of(labeled("capacity")),
 			map[string]string{"recommended": "true", "verdict": "pass", "labels": "class==capacity team=a"},
 			[]number{
 				{"messages_per_second", ".capacity.recommended.messages_per_second", 1},
@@ -417,7 +421,7 @@ func TestCSVOfEveryReport(t *testing.T) {
 			},
 		},
 		"bench": {
-			report.OfFile(labeled("bench")),
+			savedreport.Of(labeled("bench")),
 			map[string]string{"probe": "fsync", "concurrency": "64", "io_semaphore": "", "volume": "/mnt/volume"},
 			[]number{{"p99_ms", ".metrics.fsync.2.p99", 1e3}, {"cpu_percent", ".metrics.fsync.2.cpu_share", 100}},
 		},
@@ -432,17 +436,17 @@ func TestCSVOfEveryReport(t *testing.T) {
 			nil,
 		},
 		"comparison": {
-			report.OfComparison(comparison),
+			comparereport.Of(comparison),
 			map[string]string{"volume": "'=fast", "metric": "fsync", "verdict": "pass", "labels": "class==check team=a"},
 			[]number{{"p99_ms", ".candidates.0.metrics.fsync.p99", 1e3}, {"used_percent", ".candidates.0.utilization.value", 100}},
 		},
 		"candidate without a result": {
-			report.OfComparison(comparison),
+			comparereport.Of(comparison),
 			map[string]string{"volume": "pending", "verdict": "", "samples": "", "labels": "storage-class=io2", "date": ""},
 			nil,
 		},
 		"trend": {
-			report.OfTrend(compare.NewTrend([]compare.SavedRun{check, slow}, results.Tool{})),
+			comparereport.OfTrend(compare.NewTrend([]compare.SavedRun{check, slow}, results.Tool{})),
 			map[string]string{
 				"volume": "'=slow", "verdict": "fail", "fsync_p50_ms": "7.0287", "publish_ack_p50_ms": "",
 				"labels": "class==slow team=a", "date": "2027-01-04T04:36:18Z",
@@ -490,7 +494,7 @@ func TestCSVOfCheckShowsGroupWithProblem(t *testing.T) {
 	}
 	round := runtest.Round(group("fast", time.Millisecond), group("slow", time.Second))
 	run := runtest.New(t, runtest.Repeat(3, round), "fsync.max < 100ms")
-	rows := csvRows(t, report.OfCheck(run.Whole()))
+	rows := csvRows(t, checkreport.Of(run.Whole()))
 	want := map[string]string{"metric": "fsync", "group": "slow", "samples": "600", "outcome": "failed"}
 	if countRowsWith(rows, want) != 1 {
 		t.Errorf("got %v, want a row with %v", rows, want)
@@ -500,7 +504,7 @@ func TestCSVOfCheckShowsGroupWithProblem(t *testing.T) {
 func TestCSVOfBenchmarkKeepsItsColumns(t *testing.T) {
 	const want = "probe,metric,concurrency,io_semaphore,size_bytes,cipher,samples,incomplete,ops_per_second," +
 		"p50_ms,p99_ms,p999_ms,max_ms,mean_ms,semaphore_wait_ms,cpu_percent,failure,nats_server,volume,labels,date"
-	header, _, _ := strings.Cut(exported(t, report.OfFile(sampleFile(t, "bench")), "csv"), "\n")
+	header, _, _ := strings.Cut(exported(t, savedreport.Of(sampleFile(t, "bench")), "csv"), "\n")
 	if header != want {
 		t.Errorf("got the header %s", header)
 	}
@@ -519,12 +523,12 @@ func TestPrometheusMetricsAreDocumented(t *testing.T) {
 	}
 	written := map[string]bool{}
 	for _, name := range []string{"check", "capacity", "bench", "pool", "regression"} {
-		for _, s := range report.OfFile(sampleFile(t, name)).Metrics.Samples {
+		for _, s := range savedreport.Of(sampleFile(t, name)).Metrics.Samples {
 			written[s.Gauge.Name] = true
 		}
 	}
 	check := sampleFile(t, "check").Check
-	whatIf, err := report.OfWhatIf(check, capacity.Request{Workload: check.Volumes[0].Workload}, nil)
+	whatIf, err := planreport.OfWhatIf(check, capacity.Request{Workload: check.Volumes[0].Workload}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

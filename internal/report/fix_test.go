@@ -1,4 +1,4 @@
-package report
+package report_test
 
 // These tests read the figures from the printed Fix, so that its words and its rounding are tested too.
 
@@ -14,6 +14,7 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -158,9 +159,9 @@ func followsFromVolume(m metrics.Metric) bool {
 
 // checkFix asserts that the tested volume does not meet the fix for f, and that a volume which does is rid of f. It
 // reports whether the fix asks for another volume.
-func checkFix(t *testing.T, r checkBuilder, f evaluate.Finding) (asksForVolume bool) {
+func checkFix(t *testing.T, r checkreport.Builder, f evaluate.Finding) (asksForVolume bool) {
 	t.Helper()
-	fix := r.describe(f).remedy
+	fix := r.Describe(f).Remedy
 	fail := func(why string) { t.Errorf("%s: %s: %q", f.Threshold, why, fix) }
 	asksForVolume = strings.Contains(fix, "se a volume") || strings.Contains(fix, "wbt_lat_usec") || ratesInFix.MatchString(fix)
 	isRate := f.Threshold.BaseUnit() == units.PerSecond || f.Threshold.BaseUnit() == units.BytesPerSecond
@@ -176,7 +177,7 @@ func checkFix(t *testing.T, r checkBuilder, f evaluate.Finding) (asksForVolume b
 		fail("waiting longer does not meet the user's threshold")
 	case asksForVolume && strings.Contains(fix, "with lower read latency or more"):
 	case asksForVolume:
-		together := fixedTogether(r.Run, f, r.Verdict.Problems())
+		together := checkreport.FixedTogether(r.Run, f, r.Verdict.Problems())
 		improved, fallsShort := volumeOfFix(t, r.Run, fix)
 		stillHas := func(other evaluate.Finding) bool {
 			return other.IsThreshold() && *other.Threshold == *f.Threshold && other.IsFault()
@@ -209,7 +210,7 @@ func TestFixIsTrue(t *testing.T) {
 			var volumes int
 			for range runsPerRecording {
 				run, name := randomRun(t, sharedFile(t, path).Check.Volumes[0], random)
-				r := checkBuilder{Run: run, Verdict: evaluate.Run(run)}
+				r := checkreport.Builder{Run: run, Verdict: evaluate.Run(run)}
 				t.Run(name, func(t *testing.T) {
 					for _, f := range r.Verdict.Problems() {
 						if f.IsThreshold() && f.IsFault() && checkFix(t, r, f) {

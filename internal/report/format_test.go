@@ -1,10 +1,11 @@
-package report
+package report_test
 
 import (
 	"strings"
 	"testing"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/prose"
 	"storebench/internal/results/measure"
 )
 
@@ -17,8 +18,8 @@ func TestPercentilesNeedEnoughSamples(t *testing.T) {
 			recorder.Shard(0).Record(0, 2e6)
 		}
 		p := measure.Readings{{Measurement: measure.Latency(metrics.Fsync, recorder.Distribution())}}.Percentiles()
-		text := formatPercentiles(p)
-		if got := strings.Join([]string{text.p50, text.p99, text.p999, text.max}, " "); got != want {
+		text := prose.FormatPercentiles(p)
+		if got := strings.Join([]string{text.P50, text.P99, text.P999, text.Max}, " "); got != want {
 			t.Errorf("%d samples: %q, want %q", samples, got, want)
 		}
 	}

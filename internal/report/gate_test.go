@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"fmt"
@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
@@ -54,7 +57,7 @@ func TestGateInReports(t *testing.T) {
 		"first night":     {nil, runs{at(1)}, "no earlier check", page.Skipped},
 		"upgrade":         {runs{older}, runs{at(0.5), at(0.5)}, "write_throughput -50%", page.Failed},
 		"another machine": {runs{smaller}, runs{at(1)}, "CPU count", page.Skipped},
-		"no good run":     {runs{disturbed(good())}, runs{at(1)}, whyNotGood, page.Skipped},
+		"no good run":     {runs{disturbed(good())}, runs{at(1)}, checkreport.WhyNotGood, page.Skipped},
 		"no data":         {runs{good()}, runs{noData}, "same metrics", page.Skipped},
 		"unchanged":       {runs{good()}, runs{at(1)}, "2027-01-01", page.Passed},
 		"worse":           {runs{good()}, runs{at(0.75)}, "write_throughput -25%", page.Passed},
@@ -77,7 +80,7 @@ func TestGateInReports(t *testing.T) {
 				run = next
 				first = next.Whole()
 			}
-			check := OfCheck(run.Whole())
+			check := checkreport.Of(run.Whole())
 			checkMarks(t, check)
 			g := group("gp3", run)
 			g.Gate = run.Gate
@@ -86,7 +89,7 @@ func TestGateInReports(t *testing.T) {
 			if ranking.Status.String() != check.Status {
 				t.Errorf("ranking: %s, check: %s", ranking.Status, check.Status)
 			}
-			for _, r := range []Report{check, OfComparison(ranking)} {
+			for _, r := range []report.Report{check, comparereport.Of(ranking)} {
 				text := output(t, r, "text")
 				checkWidth(t, text)
 				checkContains(t, text, tt.phrase)
@@ -112,13 +115,13 @@ func TestTrend(t *testing.T) {
 	historyOf(runs[0]).Apply(runs[2].Whole(), nil)
 	historyOf(runs[0]).Apply(runs[3].Whole(), runs[2].Whole())
 	trend := trendOf(runs...)
-	checkFormats(t, "trend", OfTrend(trend), TrendFormats)
-	if strings.Contains(output(t, OfTrend(trend), "html"), "<b>io2") {
+	checkFormats(t, "trend", comparereport.OfTrend(trend), report.TrendFormats)
+	if strings.Contains(output(t, comparereport.OfTrend(trend), "html"), "<b>io2") {
 		t.Error("the page does not escape a name")
 	}
 
 	var got []string
-	for _, c := range trendCharts(trend.Volumes[1]) {
+	for _, c := range comparereport.TrendCharts(trend.Volumes[1]) {
 		labeled := slices.DeleteFunc(slices.Clone(c.Dots), func(dot page.Mark) bool { return dot.Label == "" })
 		got = append(got, fmt.Sprint(c.Title, ": ", len(c.Series[0].X), len(c.Dots), len(labeled), len(c.Events)))
 	}
@@ -142,7 +145,7 @@ func trendOf(runs ...*results.Run) *compare.Trend {
 func TestTrendTableFits80Columns(t *testing.T) {
 	trend := trendOf(night(t, "gp3", 0, 1), night(t, "gp3", 1, 1))
 	trend.Volumes[0].Runs[1].Verdict = results.Inconclusive
-	if text := output(t, OfTrend(trend), "text"); strings.Count(text, "date (UTC)") != 1 {
+	if text := output(t, comparereport.OfTrend(trend), "text"); strings.Count(text, "date (UTC)") != 1 {
 		t.Errorf("the table is split:\n%s", text)
 	}
 }
@@ -156,6 +159,6 @@ func TestAnswersOfManyVolumesAreBrief(t *testing.T) {
 		runs = append(runs, night(t, class, 0, 1), night(t, class, 1, 0.5))
 		groups = append(groups, group(class, complete(warnRun(t))))
 	}
-	checkTerminal(t, OfTrend(trendOf(runs...)))
-	checkTerminal(t, OfComparison(newComparison(t, compare.Options{}, groups...)))
+	checkTerminal(t, comparereport.OfTrend(trendOf(runs...)))
+	checkTerminal(t, comparereport.Of(newComparison(t, compare.Options{}, groups...)))
 }

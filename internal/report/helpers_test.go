@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/report"
 	"storebench/internal/report/page"
 )
 
@@ -36,12 +37,12 @@ var (
 	everything = page.Options{Detail: page.Full, Histogram: true}
 )
 
-func output(t testing.TB, r Report, format string) string {
+func output(t testing.TB, r report.Report, format string) string {
 	t.Helper()
 	return outputWith(t, r, format, page.Options{})
 }
 
-func outputWith(t testing.TB, r Report, format string, o page.Options) string {
+func outputWith(t testing.TB, r report.Report, format string, o page.Options) string {
 	t.Helper()
 	var out strings.Builder
 	if err := r.Write(&out, format, o); err != nil {
@@ -78,7 +79,7 @@ func compareGolden(t *testing.T, name, got string) {
 // answers collects the answers of many reports for one golden file.
 type answers struct{ strings.Builder }
 
-func (a *answers) add(t *testing.T, name string, r Report) {
+func (a *answers) add(t *testing.T, name string, r report.Report) {
 	t.Helper()
 	answer := output(t, r, "brief")
 	checkText(t, name, answer)
@@ -125,7 +126,7 @@ func checkWidth(t *testing.T, text string) {
 }
 
 // checkTerminal asserts what the text of every report must have, at each level of detail.
-func checkTerminal(t *testing.T, r Report) {
+func checkTerminal(t *testing.T, r report.Report) {
 	t.Helper()
 	for _, o := range []page.Options{quiet, {}, everything} {
 		text := outputWith(t, r, "text", o)
@@ -139,7 +140,7 @@ func checkTerminal(t *testing.T, r Report) {
 }
 
 // checkFitsScreen asserts that the default text of r has at most 30 lines, and contains each of want.
-func checkFitsScreen(t *testing.T, name string, r Report, want ...string) {
+func checkFitsScreen(t *testing.T, name string, r report.Report, want ...string) {
 	t.Helper()
 	text := output(t, r, "text")
 	if n := strings.Count(text, "\n"); n > 30 {
@@ -169,7 +170,7 @@ func textOf(lines page.Lines) string {
 }
 
 // partOf returns the first part of r with a title.
-func partOf(t *testing.T, r Report, title string) page.Part {
+func partOf(t *testing.T, r report.Report, title string) page.Part {
 	t.Helper()
 	i := slices.IndexFunc(r.Parts, func(p page.Part) bool { return p.Title == title })
 	if i < 0 {
@@ -179,7 +180,7 @@ func partOf(t *testing.T, r Report, title string) page.Part {
 }
 
 // checkNamed returns the first check of r with a name.
-func checkNamed(t *testing.T, r Report, name string) page.Check {
+func checkNamed(t *testing.T, r report.Report, name string) page.Check {
 	t.Helper()
 	i := slices.IndexFunc(r.Checks, func(c page.Check) bool { return c.Name == name })
 	if i < 0 {
@@ -189,7 +190,7 @@ func checkNamed(t *testing.T, r Report, name string) page.Check {
 }
 
 // marksOf returns the outcome of each marked row of the parts that are shown without -v, by the name of the row.
-func marksOf(r Report) map[string]page.CheckResult {
+func marksOf(r report.Report) map[string]page.CheckResult {
 	marks := map[string]page.CheckResult{}
 	for _, p := range r.Parts {
 		if p.Visibility == page.Folded {
@@ -202,7 +203,7 @@ func marksOf(r Report) map[string]page.CheckResult {
 	return marks
 }
 
-func chartsIn(r Report) (charts []page.Chart) {
+func chartsIn(r report.Report) (charts []page.Chart) {
 	for _, p := range r.Parts {
 		charts = append(charts, p.Charts...)
 	}

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"math"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
@@ -45,14 +46,14 @@ func largestRun(t testing.TB) *results.Run {
 // TestPageSize keeps the largest page small enough to attach to a ticket.
 func TestPageSize(t *testing.T) {
 	t.Parallel()
-	got := output(t, OfCheck(largestRun(t).Whole()), "html")
+	got := output(t, checkreport.Of(largestRun(t).Whole()), "html")
 	if len(got) > maxPageBytes {
 		t.Errorf("the page has %d bytes, want at most %d", len(got), maxPageBytes)
 	}
 }
 
 func TestPageIsSelfContained(t *testing.T) {
-	got := output(t, OfCheck(passRun(t).Whole()), "html")
+	got := output(t, checkreport.Of(passRun(t).Whole()), "html")
 	checkContains(t, got, "uPlot", "The MIT License")
 	for _, outside := range []string{`src="http`, `href="http`, "@import", "url(http"} {
 		if strings.Contains(got, outside) {

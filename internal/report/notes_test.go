@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"slices"
@@ -7,6 +7,10 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/planreport"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/testutil/runtest"
@@ -43,7 +47,7 @@ func TestAssumptions(t *testing.T) {
 				w.Streams[0].Name = "orders"
 				w.Streams = append(w.Streams, group{Name: "logs", Count: 1, Rate: 10, Size: 100, Replicas: 1})
 			}
-			notes := unique(append(assumptions(w), fullStreamsNote(w)))
+			notes := prose.Unique(append(checkreport.Assumptions(w), checkreport.FullStreamsNote(w)))
 			if len(notes) != len(tt.want) {
 				t.Fatalf("got %q, want %q", notes, tt.want)
 			}
@@ -59,43 +63,43 @@ func TestQuietGroupIsNotTested(t *testing.T) {
 	run := groupsRun(t)
 	run.Workload.Streams = append(run.Workload.Streams,
 		workload.StreamGroup{Name: "tiny", Count: 1, Rate: 0.01}, workload.StreamGroup{Name: "idle", Count: 1})
-	if got, want := quietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
+	if got, want := checkreport.QuietGroupsNotTested(run), []string{"block write of tiny (no message was due)"}; !slices.Equal(got, want) {
 		t.Errorf("quietGroupsNotTested = %q, want %q", got, want)
 	}
-	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "block write of tiny")
+	checkContains(t, textOf(partOf(t, checkreport.Of(run.Whole()), "What was not tested").Lines), "block write of tiny")
 }
 
 // A load that costs more on a newer release than the linked one gets a note, unless the user named a release.
 func TestNoteOnNewerRelease(t *testing.T) {
 	const want = "100 fsyncs/s instead of 50"
 	g := workload.StreamGroup{Count: 1, Replicas: 1, Rate: 100, Size: 100, AtomicBatch: 10}
-	if notes := groupAssumptions(g, workload.Server{}); len(notes) != 1 || !strings.Contains(notes[0], want) {
+	if notes := checkreport.GroupAssumptions(g, workload.Server{}); len(notes) != 1 || !strings.Contains(notes[0], want) {
 		t.Errorf("got %q, want %q", notes, want)
 	}
-	if notes := groupAssumptions(g, workload.Server{Version: "2.15.3"}); notes != nil {
+	if notes := checkreport.GroupAssumptions(g, workload.Server{Version: "2.15.3"}); notes != nil {
 		t.Errorf("with a version: got %q, want none", notes)
 	}
 }
 
 // checkAssumes asserts that the answer, -q and the summary of r state an assumption.
-func checkAssumes(t *testing.T, r Report, want string) {
+func checkAssumes(t *testing.T, r report.Report, want string) {
 	t.Helper()
 	checkContains(t, valueOf(r.Answer, "Assumes"), want)
 	checkContains(t, valueOf(r.Brief, "Assumes"), want)
-	checkContains(t, r.Summary.(summaryJSON).Notes[0], want)
+	checkContains(t, r.Summary.(checkreport.SummaryJSON).Notes[0], want)
 }
 
 func TestAssumptionsAreBesideTheAnswer(t *testing.T) {
 	run := complete(workloadRun(t))
 	run.Assumptions = []string{"no consumers on ORDERS"}
-	checkAssumes(t, OfCheck(run.Whole()), "consumers on ORDERS")
+	checkAssumes(t, checkreport.Of(run.Whole()), "consumers on ORDERS")
 
 	plan := planRun(t)
 	plan.Check.Assumptions = run.Assumptions
-	checkAssumes(t, ofPlan(plan), "consumers on ORDERS")
+	checkAssumes(t, planreport.Of(plan), "consumers on ORDERS")
 	plan.Unfinished = true
 	plan.Trials = nil
-	checkAssumes(t, ofPlan(plan), "consumers on ORDERS")
+	checkAssumes(t, planreport.Of(plan), "consumers on ORDERS")
 }
 
 func TestAssumedMemoryIsBesideTheAnswer(t *testing.T) {
@@ -114,12 +118,12 @@ func TestAssumedMemoryIsBesideTheAnswer(t *testing.T) {
 	if memory == 0 {
 		t.Fatal("the verdict does not depend on the memory")
 	}
-	checkAssumes(t, OfCheck(run.Whole()), memory.Human())
+	checkAssumes(t, checkreport.Of(run.Whole()), memory.Human())
 
 	needsNoCache := withMemory(true, 2e9)
 	needsNoCache.Workload = needsNoCache.Workload.At(workload.Scenario{Rate: 0.01})
 	for name, run := range map[string]*results.Run{"stated": withMemory(false, slow), "not needed": needsNoCache} {
-		if got := valueOf(OfCheck(run.Whole()).Answer, "Assumes"); got != "" {
+		if got := valueOf(checkreport.Of(run.Whole()).Answer, "Assumes"); got != "" {
 			t.Errorf("the memory is %s, but the answer assumes: %s", name, got)
 		}
 	}
@@ -127,21 +131,21 @@ func TestAssumedMemoryIsBesideTheAnswer(t *testing.T) {
 
 // What a round recorded about its values reaches the reader.
 func TestWarningOfRoundIsQuoted(t *testing.T) {
-	checkContains(t, textOf(partOf(t, OfCheck(inconclusiveRun(t).Whole()), "More notes").Lines), "the first round was cold")
+	checkContains(t, textOf(partOf(t, checkreport.Of(inconclusiveRun(t).Whole()), "More notes").Lines), "the first round was cold")
 }
 
 // With a known size the report has the time of a full scan, and without one it lists that as not tested.
 func TestFullScan(t *testing.T) {
 	run := workloadRun(t)
-	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "full scans")
+	checkContains(t, textOf(partOf(t, checkreport.Of(run.Whole()), "What was not tested").Lines), "full scans")
 
 	run.Workload.Streams[0].Stored = units.Size(90e9)
 	runtest.AddScalar(run, metrics.FullScan, 840)
-	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "More notes").Lines), "840 s")
+	checkContains(t, textOf(partOf(t, checkreport.Of(run.Whole()), "More notes").Lines), "840 s")
 }
 
 func TestUncoveredSettingIsNotTested(t *testing.T) {
 	run := workloadRun(t)
 	run.Workload.Streams[0].NotCovered = []string{"mirror"}
-	checkContains(t, textOf(partOf(t, OfCheck(run.Whole()), "What was not tested").Lines), "mirror")
+	checkContains(t, textOf(partOf(t, checkreport.Of(run.Whole()), "What was not tested").Lines), "mirror")
 }

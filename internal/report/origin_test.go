@@ -1,9 +1,14 @@
-package report
+package report_test
 
 import (
 	"strings"
 	"testing"
 
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
+	"storebench/internal/report/prose"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 )
@@ -27,7 +32,7 @@ func TestReportSaysWhatRan(t *testing.T) {
 
 	onlyTheAnswer := map[string]bool{"brief": true, "github": true}
 	for _, file := range []results.File{{Check: check.Whole()}, {Plan: plan}, {Bench: bench}} {
-		r := OfFile(file)
+		r := savedreport.Of(file)
 		for _, format := range formatsOf(file) {
 			if onlyTheAnswer[format] {
 				continue
@@ -40,18 +45,18 @@ func TestReportSaysWhatRan(t *testing.T) {
 		}
 		checkContains(t, r.Stamp, "nats-server 2.15.3 fork 1a2b3c4d with the defaults of 2.12.4", "your nats-server 2.11.9")
 		for _, format := range []string{"html", "markdown"} {
-			checkContains(t, output(t, r, format), "run "+file.Recording().ID, formatMinute(file.Recording().Started))
+			checkContains(t, output(t, r, format), "run "+file.Recording().ID, prose.FormatMinute(file.Recording().Started))
 		}
 	}
 }
 
 func TestComparisonsHaveDates(t *testing.T) {
 	run := passRun(t)
-	for _, r := range []Report{
-		OfComparison(newComparison(t, compare.Options{}, group("a", run), group("b", passRun(t)))),
-		OfTrend(trendOf(run)),
+	for _, r := range []report.Report{
+		comparereport.Of(newComparison(t, compare.Options{}, group("a", run), group("b", passRun(t)))),
+		comparereport.OfTrend(trendOf(run)),
 	} {
-		checkContains(t, r.Stamp, formatMinute(run.Started))
+		checkContains(t, r.Stamp, prose.FormatMinute(run.Started))
 	}
 }
 
@@ -59,17 +64,17 @@ func TestComparisonsHaveDates(t *testing.T) {
 func TestHeaderQualifiesConcurrency(t *testing.T) {
 	run := passRun(t)
 	run.Concurrency = 1
-	if got := textOf(OfCheck(run.Whole()).Scope); strings.Contains(got, "concurrency") {
+	if got := textOf(checkreport.Of(run.Whole()).Scope); strings.Contains(got, "concurrency") {
 		t.Errorf("the header mentions the default concurrency:\n%s", got)
 	}
 	run.Concurrency = 8
-	checkContains(t, textOf(OfCheck(run.Whole()).Scope), "single operations timed at concurrency 8")
+	checkContains(t, textOf(checkreport.Of(run.Whole()).Scope), "single operations timed at concurrency 8")
 }
 
 func TestGateSaysThatAForkIsNoBaseline(t *testing.T) {
 	fork := passRun(t)
 	fork.Tool.NATSFork = "1a2b3c4d"
 	c := newComparison(t, compare.Options{Reference: "base", Gated: true}, group("base", fork), group("new", passRun(t)))
-	checkContains(t, strings.Join(strings.Fields(output(t, OfComparison(c), "text")), " "),
+	checkContains(t, strings.Join(strings.Fields(output(t, comparereport.Of(c), "text")), " "),
 		"no baseline for the stock build", "fork 1a2b3c4d for base")
 }

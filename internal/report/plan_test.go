@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
@@ -51,7 +52,7 @@ func TestPlanAnswers(t *testing.T) {
 	add := func(name string, change func(*results.Plan)) {
 		plan := planRun(t)
 		change(plan)
-		r := ofPlan(plan)
+		r := planreport.Of(plan)
 		checkVerdict(t, r)
 		checkTerminal(t, r)
 		all.add(t, name, r)
@@ -116,14 +117,14 @@ func TestPlanShowsEveryWarning(t *testing.T) {
 	setRounds(&plan.Check, "fsync", rounds(metrics.Fsync, 20*ms, 30*ms, 1000)...)
 	addStartup(t, &plan.Check, 1200, 100)
 	warnUnless(t, &plan.Check, "fsync.p99 < 10ms", "Elections are slow.")
-	marks := marksOf(ofPlan(plan))
+	marks := marksOf(planreport.Of(plan))
 	if marks["fsync p99"] != page.Warned || marks[metrics.Startup.Title()] != page.Warned {
 		t.Errorf("the marks are %v", marks)
 	}
 }
 
 func TestPlanChartsWhatSetItsLimit(t *testing.T) {
-	c := chartsIn(ofPlan(planRun(t)))[0]
+	c := chartsIn(planreport.Of(planRun(t)))[0]
 	checkContains(t, c.Title, metrics.IOPSUtilization.Title())
 	if c.X != page.ByLoad || len(c.Dots) != 3 || len(c.Levels) != 1 || c.Suitable == nil || c.Suitable.To != 1000 {
 		t.Errorf("want three trials, their threshold and the recommended load: %+v", c)

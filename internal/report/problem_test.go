@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"strconv"
@@ -9,6 +9,8 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -22,7 +24,7 @@ import (
 // addCheck adds the answer of a check, after asserting that its marks and its effects agree with it.
 func (a *answers) addCheck(t *testing.T, name string, run *results.Run) {
 	t.Helper()
-	r := OfCheck(run.Whole())
+	r := checkreport.Of(run.Whole())
 	checkVerdict(t, r)
 	a.add(t, name, r)
 }
@@ -224,7 +226,7 @@ func TestEveryIncidentIsDescribed(t *testing.T) {
 	} {
 		for _, run := range []*results.Run{complete(passRun(t)), runningClusterRun(t)} {
 			run.Incidents = []results.Incident{{Kind: kind, Detail: "the detail"}}
-			r := OfCheck(run.Whole())
+			r := checkreport.Of(run.Whole())
 			checkVerdict(t, r)
 			title := evaluate.CheckOf(string(kind)).Title
 			c := checkNamed(t, r, title)
@@ -237,13 +239,13 @@ func TestEveryIncidentIsDescribed(t *testing.T) {
 }
 
 func TestBurstableVolumeNamesEachType(t *testing.T) {
-	r := OfCheck(burstingRun(t).Whole())
-	types := r.Summary.(summaryJSON).Volume.PossibleTypes
+	r := checkreport.Of(burstingRun(t).Whole())
+	types := r.Summary.(checkreport.SummaryJSON).Volume.PossibleTypes
 	if r.Status != "inconclusive" || len(types) < 2 {
 		t.Fatalf("the verdict is %s, with the types %v", r.Status, types)
 	}
 	for _, possible := range types {
-		checkContains(t, valueOf(r.Answer, "Cause"), possible.Name, statusLabel(possible.Status))
+		checkContains(t, valueOf(r.Answer, "Cause"), possible.Name, prose.StatusLabel(possible.Status))
 		checkContains(t, valueOf(r.Answer, "Fix"), possible.Name)
 	}
 	checkContains(t, outputWith(t, r, "text", quiet), "report of its saved run")
@@ -251,14 +253,14 @@ func TestBurstableVolumeNamesEachType(t *testing.T) {
 
 func TestProductOfTheFixHasItsFigures(t *testing.T) {
 	run := runtest.ReadFile(t, samplePath("slow")).Check
-	if fix := valueOf(OfCheck(run).Answer, "Fix"); strings.Contains(fix, "such as") {
+	if fix := valueOf(checkreport.Of(run).Answer, "Fix"); strings.Contains(fix, "such as") {
 		t.Errorf("the run is on no cloud, but its Fix names a product: %s", fix)
 	}
 	run.Volumes[0].Host.Platform = system.EC2
 	fix := capacity.FixFor(run.Volumes[0], evaluate.OfCheck(run).Verdict.Problems()[0])
-	checkContains(t, valueOf(OfCheck(run).Answer, "Fix"), describeRates(fix.Required.Amounts()), volumeName(*fix.Volume))
+	checkContains(t, valueOf(checkreport.Of(run).Answer, "Fix"), prose.DescribeRates(fix.Required.Amounts()), prose.VolumeName(*fix.Volume))
 	if v, required := fix.Volume, fix.Required.Amounts(); v.IOPS < required.IOPS || v.Throughput < required.Throughput {
-		t.Errorf("%s has %v IOPS and %v B/s, want %s", v.Title, v.IOPS, v.Throughput, describeRates(required))
+		t.Errorf("%s has %v IOPS and %v B/s, want %s", v.Title, v.IOPS, v.Throughput, prose.DescribeRates(required))
 	}
 }
 
@@ -280,7 +282,7 @@ func TestFixKeepsTheVendor(t *testing.T) {
 		run := shortRun(t, 150, 500e6)
 		run.VolumeType = &results.VolumeType{Name: name}
 		vendor, _, _ := strings.Cut(current.Title, " ")
-		checkContains(t, valueOf(OfCheck(run.Whole()).Answer, "Fix"), "such as "+vendor)
+		checkContains(t, valueOf(checkreport.Of(run.Whole()).Answer, "Fix"), "such as "+vendor)
 	}
 }
 
@@ -289,7 +291,7 @@ func TestSyncFixKeepsSyncAlways(t *testing.T) {
 		run := shortRun(t, 3000, 125e6)
 		run.Workload.Server.SyncInterval = interval
 		threshold := runtest.Threshold(t, "write_full_state_sync.max < 4s", profiles.LevelFail)
-		_, fix := usualFix(run, evaluate.Finding{Threshold: &threshold}, nil)
+		_, fix := checkreport.UsualFix(run, evaluate.Finding{Threshold: &threshold}, nil)
 		if strings.Contains(fix, "sync_interval") != want {
 			t.Errorf("sync_interval %v: %q", interval, fix)
 		}

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"fmt"
@@ -11,7 +11,11 @@ import (
 	"testing"
 	"unicode"
 
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/results/evaluate"
@@ -62,12 +66,12 @@ func sharedFile(t testing.TB, path string) results.File {
 }
 
 // sharedReport returns the report of a recorded file, which a test must not change.
-func sharedReport(t *testing.T, path string) Report {
+func sharedReport(t *testing.T, path string) report.Report {
 	t.Helper()
 	if r, ok := sharedReports.Load(path); ok {
-		return r.(Report)
+		return r.(report.Report)
 	}
-	r := OfFile(sharedFile(t, path))
+	r := savedreport.Of(sharedFile(t, path))
 	sharedReports.Store(path, r)
 	return r
 }
@@ -106,19 +110,19 @@ func TestRecordedRuns(t *testing.T) {
 				if requireAll {
 					c.RequireAll()
 				}
-				checkEffects(t, OfComparison(c), statusEffects(c.Status))
+				checkEffects(t, comparereport.Of(c), statusEffects(c.Status))
 			}
 		})
 	}
 }
 
 // checkOverloadIsNamed asserts that the headline of a volume which fails at full utilization says so.
-func checkOverloadIsNamed(t *testing.T, r Report) {
+func checkOverloadIsNamed(t *testing.T, r report.Report) {
 	t.Helper()
-	summary, _ := r.Summary.(summaryJSON)
+	summary, _ := r.Summary.(checkreport.SummaryJSON)
 	want := "overloaded"
-	if volumes, ok := r.Summary.(volumesJSON); ok {
-		summary, want = volumes.summaryJSON, "too little"
+	if volumes, ok := r.Summary.(checkreport.VolumesJSON); ok {
+		summary, want = volumes.SummaryJSON, "too little"
 	}
 	for _, threshold := range summary.Thresholds {
 		if threshold.Uses != nil && threshold.Outcome == evaluate.Failed && *threshold.Value >= 1 {
@@ -161,12 +165,12 @@ func TestPassFitsOneScreen(t *testing.T) {
 
 func TestTextWithoutUnicode(t *testing.T) {
 	t.Setenv("LC_ALL", "C")
-	reports := map[string]Report{"requirements": defaultRequirements(t).Report()}
+	reports := map[string]report.Report{"requirements": defaultRequirements(t).Report()}
 	for _, path := range recordedFiles(t) {
 		reports[recordedName(path)] = sharedReport(t, path)
 	}
-	reports["trend"] = OfTrend(trendOf(night(t, "gp3", 0, 1), night(t, "gp3", 1, 0.3)))
-	reports["comparison"] = OfComparison(
+	reports["trend"] = comparereport.OfTrend(trendOf(night(t, "gp3", 0, 1), night(t, "gp3", 1, 0.3)))
+	reports["comparison"] = comparereport.Of(
 		newComparison(t, regressionGate, group("base", complete(scaledRun(t, 1))), group("new", complete(scaledRun(t, 3)))))
 	for name, r := range reports {
 		text := outputWith(t, r, "text", everything) + outputWith(t, r, "text", quiet)
@@ -186,7 +190,7 @@ func BenchmarkReport(b *testing.B) {
 			b.Run(fmt.Sprint(name, "/", format), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					r := OfFile(runtest.ReadFile(b, samplePath(name)))
+					r := savedreport.Of(runtest.ReadFile(b, samplePath(name)))
 					if err := r.Write(io.Discard, format, page.Options{}); err != nil {
 						b.Fatal(err)
 					}

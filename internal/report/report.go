@@ -1,16 +1,26 @@
-// Package report builds the report of each command, as a value of plain data. Package page lays that out.
+// Package report has the Report that a command writes, and the tables and exports that several commands share. The packages
+// below it build the report of each command, as a value of plain data. Package page lays that out.
 package report
 
 import (
 	"encoding/json"
 	"io"
-	"strings"
 
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 )
+
+var Outcomes = map[evaluate.Outcome]page.CheckResult{
+	evaluate.Passed:       page.Passed,
+	evaluate.Warned:       page.Warned,
+	evaluate.Failed:       page.Failed,
+	evaluate.Inconclusive: page.Inconclusive,
+	evaluate.NotMeasured:  page.Inconclusive,
+	evaluate.Undecided:    page.Undecided,
+	evaluate.Skipped:      page.Skipped,
+}
 
 // Report is everything that a command can write.
 type Report struct {
@@ -50,17 +60,6 @@ func FormatsOf(file results.File) []string {
 	return CheckFormats
 }
 
-// OfFile evaluates a check, a plan or a benchmark.
-func OfFile(file results.File) Report {
-	switch {
-	case file.Plan != nil:
-		return ofPlan(file.Plan)
-	case file.Bench != nil:
-		return ofBench(file.Bench)
-	}
-	return OfCheck(file.Check)
-}
-
 // FileOf returns the result file of a check.
 func FileOf(check *results.Check) results.File {
 	return results.File{Check: check, Verdict: new(evaluate.OfCheck(check).Verdict.Status), Rules: evaluate.Rules}
@@ -68,7 +67,7 @@ func FileOf(check *results.Check) results.File {
 
 // OfPage returns the report of a command that builds its own page. The page's status decides the exit code.
 func OfPage(p page.Page, summary any, status results.Status) Report {
-	p.Checks = []page.Check{{Group: p.Title, Name: "verdict", Outcome: outcomeOfStatus(status)}}
+	p.Checks = []page.Check{{Group: p.Title, Name: "verdict", Outcome: OutcomeOfStatus(status)}}
 	return Report{Page: p, Summary: summary}
 }
 
@@ -112,8 +111,8 @@ func (r Report) writeLog(w io.Writer, o page.Options) error {
 	return err
 }
 
-// outcomeOfStatus returns the outcome of a check that stands for a whole verdict.
-func outcomeOfStatus(s results.Status) page.CheckResult {
+// OutcomeOfStatus returns the outcome of a check that stands for a whole verdict.
+func OutcomeOfStatus(s results.Status) page.CheckResult {
 	switch s {
 	case results.Pass:
 		return page.Passed
@@ -123,22 +122,4 @@ func outcomeOfStatus(s results.Status) page.CheckResult {
 		return page.Failed
 	}
 	return page.Inconclusive
-}
-
-// statusLabel returns a verdict in capitals, such as PASS.
-func statusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
-
-// unique returns the first occurrence of each element, in order, without zero values such as "". The result
-// is never nil, so JSON encodes it as a list.
-func unique[T comparable](elements []T) []T {
-	var zero T
-	seen := map[T]bool{zero: true}
-	distinct := make([]T, 0, len(elements))
-	for _, element := range elements {
-		if !seen[element] {
-			seen[element] = true
-			distinct = append(distinct, element)
-		}
-	}
-	return distinct
 }

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"errors"
@@ -10,7 +10,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/report"
+	"storebench/internal/report/benchreport"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 )
 
@@ -34,11 +40,11 @@ var goldenFiles = []string{
 func formatsOf(file results.File) []string {
 	switch {
 	case file.Plan != nil:
-		return PlanFormats
+		return report.PlanFormats
 	case file.Bench != nil:
-		return BenchFormats
+		return report.BenchFormats
 	}
-	return CheckFormats
+	return report.CheckFormats
 }
 
 // withoutBlobs removes the libraries of a page, and the result file of a log.
@@ -49,7 +55,7 @@ func withoutBlobs(text string) string {
 }
 
 // checkFormats asserts that r is valid text in each format, and matches its goldenFiles.
-func checkFormats(t *testing.T, name string, r Report, formats []string) {
+func checkFormats(t *testing.T, name string, r report.Report, formats []string) {
 	t.Helper()
 	compareIfGolden := func(file, got string) {
 		if slices.Contains(goldenFiles, file) {
@@ -71,13 +77,13 @@ func TestFixtures(t *testing.T) {
 		t.Run(fixture.name, func(t *testing.T) {
 			t.Parallel()
 			file := fixture.make(t)
-			r := OfFile(file)
+			r := savedreport.Of(file)
 			if got := r.File.Verdict; got != nil && *got != fixture.want {
 				t.Errorf("verdict %s, want %s", got, fixture.want)
 			}
 			checkFormats(t, fixture.name, r, formatsOf(file))
 			checkVerdict(t, r)
-			if diff := cmp.Diff(OfFile(file).Page, r.Page); diff != "" {
+			if diff := cmp.Diff(savedreport.Of(file).Page, r.Page); diff != "" {
 				t.Errorf("the report is not repeatable, or writing changed it (-new +written):\n%s", diff)
 			}
 			if diff := cmp.Diff(fixture.make(t), file); diff != "" {
@@ -97,7 +103,7 @@ func TestNoMeasurementsNeverPass(t *testing.T) {
 					volume.Rounds = nil
 				}
 			}
-			r := OfFile(file)
+			r := savedreport.Of(file)
 			checkFormats(t, "", r, formatsOf(file))
 			checkVerdict(t, r)
 			if file.Bench == nil && r.Effect(page.Options{}) == page.NoEffect {
@@ -119,7 +125,7 @@ var errWrite = errors.New("broken pipe")
 func (failingWriter) Write([]byte) (int, error) { return 0, errWrite }
 
 func TestWriteError(t *testing.T) {
-	check := func(r Report, formats []string) {
+	check := func(r report.Report, formats []string) {
 		for _, format := range formats {
 			if err := r.Write(failingWriter{}, format, page.Options{}); !errors.Is(err, errWrite) {
 				t.Errorf("%s of %s: error = %v, want %v", format, r.Title, err, errWrite)
@@ -129,11 +135,11 @@ func TestWriteError(t *testing.T) {
 			t.Errorf("pdf of %s: error = %v, want one that names the format", r.Title, err)
 		}
 	}
-	check(OfCheck(passRun(t).Whole()), CheckFormats)
-	check(ofPlan(planRun(t)), PlanFormats)
-	check(ofBench(matrixRun(t)), BenchFormats)
-	check(OfComparison(rankingOfAll(t)), ComparisonFormats)
-	check(OfTrend(trendOf(night(t, "gp3", 0, 1))), TrendFormats)
+	check(checkreport.Of(passRun(t).Whole()), report.CheckFormats)
+	check(planreport.Of(planRun(t)), report.PlanFormats)
+	check(benchreport.Of(matrixRun(t)), report.BenchFormats)
+	check(comparereport.Of(rankingOfAll(t)), report.ComparisonFormats)
+	check(comparereport.OfTrend(trendOf(night(t, "gp3", 0, 1))), report.TrendFormats)
 }
 
 // The path, the labels, the notes and the name of a stream group come from the user or from a server.
@@ -151,7 +157,7 @@ func TestUserTextIsEscaped(t *testing.T) {
 			measurements[i].Scope = text
 		}
 	}
-	r := OfCheck(run.Whole())
+	r := checkreport.Of(run.Whole())
 	for format, unescaped := range map[string]string{
 		"text":     `(?m)\x1b|\r|^\s*::|##\[`,
 		"markdown": `(?m)\x1b|\r|^\s*::|##\[|<img|@team|^# x|\*b\*|[^\\]\|` + "`a",
@@ -171,7 +177,7 @@ func TestUserTextIsEscaped(t *testing.T) {
 
 func TestLogRoundTrip(t *testing.T) {
 	run := passRun(t)
-	r := OfCheck(run.Whole())
+	r := checkreport.Of(run.Whole())
 	log := output(t, r, "log")
 	if !strings.HasPrefix(log, output(t, r, "text")) {
 		t.Errorf("the log does not begin with the report:\n%s", log)

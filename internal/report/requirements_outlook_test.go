@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/volumetype"
@@ -17,7 +19,7 @@ import (
 var growthOfAYear = results.Growth{PerMonth: 0.08, Months: 12}
 
 // clusterRequirements returns the requirements of the sample cluster on five servers, after change.
-func clusterRequirements(t *testing.T, growth results.Growth, volume capacity.GivenVolume, change func(*workload.Workload)) Requirements {
+func clusterRequirements(t *testing.T, growth results.Growth, volume capacity.GivenVolume, change func(*workload.Workload)) planreport.Requirements {
 	t.Helper()
 	p, err := profiles.Load("../../docs/samples/cluster.yaml")
 	if err != nil {
@@ -30,7 +32,7 @@ func clusterRequirements(t *testing.T, growth results.Growth, volume capacity.Gi
 	change(&w)
 	w = w.At(workload.Scenario{})
 	thresholds := slices.DeleteFunc(p.Thresholds, func(t profiles.Threshold) bool { return !t.When.Holds(w) })
-	r, err := NewRequirements(capacity.Request{
+	r, err := planreport.NewRequirements(capacity.Request{
 		Workload: w, Thresholds: thresholds, Growth: growth, Volume: volume,
 	}, nil)
 	if err != nil {
@@ -54,7 +56,7 @@ func TestRequirementsOfAGrowingCluster(t *testing.T) {
 	r := clusterRequirements(t, growthOfAYear, capacity.GivenVolume{}, unchanged)
 	checkFormats(t, "requirements-cluster", r.Report(), []string{"text", "markdown", "html", "json", "csv"})
 
-	space := growthChart(r.Forecast, "volume").Series[0]
+	space := planreport.GrowthChart(r.Forecast, "volume").Series[0]
 	first, last := *space.Y[0], *space.Y[len(space.Y)-1]
 	if len(space.Y) != 13 || first > 0.4 || first < 0.39 || last != 1 {
 		t.Errorf("the space has %d points from %v to %v, want 13 from 1/1.08^12 to 1", len(space.Y), first, last)
@@ -106,14 +108,14 @@ func TestStreamsOfUnknownSizeHaveNoReplacementTime(t *testing.T) {
 	if got := r.Recovery.Replacement; got.SizeKnown {
 		t.Errorf("a replacement is %+v, want one of unknown size", got)
 	}
-	checkContains(t, summarizeRecovery(&r.Recovery, 0), "If the streams are large")
+	checkContains(t, checkreport.SummarizeRecovery(&r.Recovery, 0), "If the streams are large")
 }
 
 func TestRemovalIsNamedIfItTakesMore(t *testing.T) {
 	down := capacity.ServerState{Streams: 7, Amounts: capacity.Amounts{IOPS: 100, Throughput: 1e6, Size: 1 << 30}}
 	removed := down
 	removed.Size *= 2
-	checkContains(t, describeServerLoss(&capacity.ServerLoss{OneDown: down, OneRemoved: removed}), "2 GiB")
+	checkContains(t, checkreport.DescribeServerLoss(&capacity.ServerLoss{OneDown: down, OneRemoved: removed}), "2 GiB")
 }
 
 // The requirements of a cluster fit a screen, and keep what changes the decision.

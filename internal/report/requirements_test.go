@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"slices"
@@ -7,11 +7,12 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
 	"storebench/internal/results/capacity"
 )
 
 // requirementsOf returns the requirements of the default profile, after a change to its workload.
-func requirementsOf(t *testing.T, change func(*workload.Workload)) Requirements {
+func requirementsOf(t *testing.T, change func(*workload.Workload)) planreport.Requirements {
 	t.Helper()
 	p, err := profiles.Load(profiles.Default)
 	if err != nil {
@@ -20,14 +21,14 @@ func requirementsOf(t *testing.T, change func(*workload.Workload)) Requirements 
 	w := p.Workload
 	change(&w)
 	thresholds := slices.DeleteFunc(p.Thresholds, func(t profiles.Threshold) bool { return !t.When.Holds(w) })
-	r, err := NewRequirements(capacity.Request{Workload: w, Thresholds: thresholds}, nil)
+	r, err := planreport.NewRequirements(capacity.Request{Workload: w, Thresholds: thresholds}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-func defaultRequirements(t *testing.T) Requirements {
+func defaultRequirements(t *testing.T) planreport.Requirements {
 	return requirementsOf(t, func(*workload.Workload) {})
 }
 
@@ -42,7 +43,7 @@ func TestRequirementsReport(t *testing.T) {
 		t.Errorf("the effect is %d, want none", got)
 	}
 
-	var decoded Requirements
+	var decoded planreport.Requirements
 	unmarshal(t, output(t, r, "json"), &decoded)
 	for _, need := range append(decoded.IOPS.Needs, decoded.Throughput.Needs...) {
 		if need.Purpose.Name() == "" || need.Threshold+need.Purpose.Basis() == "" {

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"bytes"
@@ -16,6 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 )
@@ -30,7 +32,7 @@ func TestJSON(t *testing.T) {
 	for _, fixture := range fixtures {
 		want := fixture.make(t)
 		valid := fixture.name != "empty"
-		data := []byte(output(t, OfFile(want), "json"))
+		data := []byte(output(t, savedreport.Of(want), "json"))
 		if err := schema.Validate(decodeJSON(t, data)); (err == nil) != valid {
 			t.Errorf("%s: %v", fixture.name, err)
 		}
@@ -72,7 +74,7 @@ func TestRecordedFilesMatchSchema(t *testing.T) {
 
 func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
-	data := []byte(output(t, OfCheck(complete(passRun(t)).Whole()), "json"))
+	data := []byte(output(t, checkreport.Of(complete(passRun(t)).Whole()), "json"))
 	for name, change := range map[string][2]string{
 		"wrong schema version":       {`"schema": 5`, `"schema": 1`},
 		"threshold without a level":  {`"fail": `, `"source": `},

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"math/rand/v2"
@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -21,9 +24,9 @@ func TestSituationsExplainAReplacement(t *testing.T) {
 	run := shortRun(t, 3000, 125e6)
 	run.Workload.Streams[0].Count = 32
 	run.Volume.Device.ThrottlesWriteback = true
-	r := newCheckBuilder(run)
+	r := checkreport.NewBuilder(run)
 	rows := map[capacity.SituationKind]capacity.Situation{}
-	for _, s := range r.situations.Rows {
+	for _, s := range r.Situations.Rows {
 		rows[s.Kind] = s
 	}
 	if steady := rows[capacity.SteadyThroughput]; steady.Needs != 62e6 || steady.Has != 125e6 {
@@ -33,22 +36,22 @@ func TestSituationsExplainAReplacement(t *testing.T) {
 	if want := 62e6 + run.Workload.Catchup().WaitBytes()/2; replacement.Needs < 0.999*want || replacement.Needs > 1.001*want {
 		t.Errorf("a replacement needs %v bytes/s, want %v for a wait of 2 s", replacement.Needs, want)
 	}
-	checkContains(t, output(t, OfCheck(run.Whole()), "text"), "✗ a server is replaced read "+formatAmount(capacity.Replacement, replacement.Needs)+" 125")
+	checkContains(t, output(t, checkreport.Of(run.Whole()), "text"), "✗ a server is replaced read "+checkreport.FormatAmount(capacity.Replacement, replacement.Needs)+" 125")
 }
 
 // checkBlameIsMarked asserts that the problem of the headline has a row with its mark.
-func checkBlameIsMarked(t *testing.T, r checkBuilder, report Report) {
+func checkBlameIsMarked(t *testing.T, r checkreport.Builder, rendered report.Report) {
 	t.Helper()
-	f := r.leadingFinding()
-	name := findingTitle(f)
-	switch row := r.situations.Of(f); {
+	f := r.LeadingFinding()
+	name := prose.FindingTitle(f)
+	switch row := r.Situations.Of(f); {
 	case row != nil:
-		name = situationNames[row.Kind]
+		name = checkreport.SituationNames[row.Kind]
 	case f.Metric().Is(metrics.Operation) && !r.Run.Together():
-		name = withDetail(f.Metric().Title(), f.Scope)
+		name = prose.WithDetail(f.Metric().Title(), f.Scope)
 	}
-	if got := marksOf(report)[name]; got != r.outcomeOf(f) {
-		t.Errorf("the headline blames %s, whose row is %q:\n%s", f.ID(), got, output(t, report, "text"))
+	if got := marksOf(rendered)[name]; got != r.OutcomeOf(f) {
+		t.Errorf("the headline blames %s, whose row is %q:\n%s", f.ID(), got, output(t, rendered, "text"))
 	}
 }
 
@@ -61,14 +64,14 @@ var (
 
 // checkAnswerRestsOnRow asserts that the Fix covers the need of the row that the headline blames, and that the Cause has no
 // other amounts than that row. It reports whether there is such a row.
-func checkAnswerRestsOnRow(t *testing.T, r checkBuilder, report Report) bool {
+func checkAnswerRestsOnRow(t *testing.T, r checkreport.Builder, rendered report.Report) bool {
 	t.Helper()
-	f := r.leadingFinding()
-	row := r.situations.Of(f)
+	f := r.LeadingFinding()
+	row := r.Situations.Of(f)
 	if row == nil || row.Has == 0 || !f.IsFault() || row.Kind == capacity.ServerMemory {
 		return false
 	}
-	text := output(t, report, "text")
+	text := output(t, rendered, "text")
 	if !row.Kind.IsSteady() && row.Used() < 1 {
 		t.Errorf("the blamed row has room to spare:\n%s", text)
 	}
@@ -76,14 +79,14 @@ func checkAnswerRestsOnRow(t *testing.T, r checkBuilder, report Report) bool {
 	if row.Kind.Utilization() == metrics.ThroughputUtilization {
 		inFix, unit = throughputInFix, 1e6
 	}
-	fix := valueOf(report.Answer, "Fix")
+	fix := valueOf(rendered.Answer, "Fix")
 	shortensBursts := strings.Contains(fix, "wbt_lat_usec")
 	if figure := inFix.FindStringSubmatch(fix); figure != nil && !shortensBursts && unit*parseNumber(t, figure[1]) < row.Needs {
 		t.Errorf("the Fix is below the need of its row:\n%s", text)
 	}
-	needs, has := formatSituation(*row)
+	needs, has := checkreport.FormatSituation(*row)
 	cells := strings.Fields(needs + " " + has)
-	for _, amount := range amountsInCause.FindAllStringSubmatch(valueOf(report.Answer, "Cause"), -1) {
+	for _, amount := range amountsInCause.FindAllStringSubmatch(valueOf(rendered.Answer, "Cause"), -1) {
 		if !slices.Contains(cells, amount[1]) {
 			t.Errorf("the Cause has %s, which its row lacks:\n%s", amount[1], text)
 		}
@@ -92,33 +95,33 @@ func checkAnswerRestsOnRow(t *testing.T, r checkBuilder, report Report) bool {
 }
 
 // checkOneValuePerQuantity asserts that the rows on the IOPS agree on them, and that no row contradicts its mark.
-func checkOneValuePerQuantity(t *testing.T, r checkBuilder, report Report) {
+func checkOneValuePerQuantity(t *testing.T, r checkreport.Builder, rendered report.Report) {
 	t.Helper()
 	var iops []string
-	for _, s := range r.situations.Rows {
+	for _, s := range r.Situations.Rows {
 		if s.Kind.Utilization() == metrics.IOPSUtilization && s.Has > 0 {
-			iops = append(iops, formatCount(s.Has))
+			iops = append(iops, prose.FormatCount(s.Has))
 		}
 		if s.Finding != nil && s.Finding.Outcome == evaluate.Passed && !s.Kind.IsSteady() && s.Used() > 1 {
-			t.Errorf("a row passed although it needs more than it has:\n%s", output(t, report, "text"))
+			t.Errorf("a row passed although it needs more than it has:\n%s", output(t, rendered, "text"))
 		}
 	}
-	if len(unique(iops)) > 1 {
-		t.Errorf("the volume has %v IOPS:\n%s", iops, output(t, report, "text"))
+	if len(prose.Unique(iops)) > 1 {
+		t.Errorf("the volume has %v IOPS:\n%s", iops, output(t, rendered, "text"))
 	}
 }
 
 // checkSituations asserts the properties of the table. It reports whether the headline blames a row with amounts.
 func checkSituations(t *testing.T, check *results.Check) bool {
 	t.Helper()
-	r := newVolumesBuilder(check).worst
-	report := OfCheck(check)
-	checkOneValuePerQuantity(t, r, report)
-	if r.leadingFinding().Rule == "" {
+	r := checkreport.NewVolumesBuilder(check).Worst
+	rendered := checkreport.Of(check)
+	checkOneValuePerQuantity(t, r, rendered)
+	if r.LeadingFinding().Rule == "" {
 		return false
 	}
-	checkBlameIsMarked(t, r, report)
-	return checkAnswerRestsOnRow(t, r, report)
+	checkBlameIsMarked(t, r, rendered)
+	return checkAnswerRestsOnRow(t, r, rendered)
 }
 
 func TestTableExplainsTheVerdict(t *testing.T) {
@@ -151,7 +154,7 @@ func TestTableExplainsTheVerdict(t *testing.T) {
 }
 
 func TestWarningIsADecision(t *testing.T) {
-	checkContains(t, OfCheck(complete(warnRun(t)).Whole()).Answer[0].Value, "You can use this volume, but it ")
+	checkContains(t, checkreport.Of(complete(warnRun(t)).Whole()).Answer[0].Value, "You can use this volume, but it ")
 	if r := sharedReport(t, corpusPath("noop-fsync")); strings.Contains(r.Answer[0].Value, "can use") {
 		t.Errorf("a volume that may lose data gets the headline %q", r.Answer[0].Value)
 	}
@@ -163,7 +166,7 @@ func TestStallLeadsItsBacklog(t *testing.T) {
 	runtest.AddStep(run, "stalls", stallingRound(metrics.IOStall, started.Add(100*time.Second), 1, 1))
 	failUnless(t, run, "backlog < 250ms", "")
 	failUnless(t, run, "io_stall.max < 1s", "")
-	r := OfCheck(run.Whole())
+	r := checkreport.Of(run.Whole())
 	checkContains(t, r.Answer[0].Value, "stalled")
 	if also := valueOf(r.Answer, "Also"); !strings.Contains(also, "backlog") || strings.Contains(also, "Use a volume") {
 		t.Errorf("the other problem is %q, want the backlog without advice", also)
@@ -173,7 +176,7 @@ func TestStallLeadsItsBacklog(t *testing.T) {
 func TestMarkdownIsTheTicket(t *testing.T) {
 	check := poolRun(t)
 	check.Recording().Command = "storebench check nats-0:/data nats-1:/data nats-2:/data"
-	r := OfCheck(check)
+	r := checkreport.Of(check)
 	ticket := output(t, r, "markdown")
 	checkContains(t, ticket, r.Answer[0].Value, "steady load", check.Recording().Command, " UTC")
 	if lines := strings.Count(ticket, "\n"); lines > 60 || strings.Contains(ticket, "<details>") {

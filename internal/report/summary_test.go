@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"encoding/json"
@@ -7,12 +7,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
 )
 
 func TestSummaryJSON(t *testing.T) {
-	data := output(t, OfCheck(corpusRun(t, "stall-5s").Whole()), "summary")
+	data := output(t, checkreport.Of(corpusRun(t, "stall-5s").Whole()), "summary")
 	var got struct {
 		Verdict    string
 		Metrics    map[string]json.RawMessage
@@ -63,7 +64,7 @@ func TestSummaryJSON(t *testing.T) {
 }
 
 func TestSummaryOfGroups(t *testing.T) {
-	s := OfCheck(groupsRun(t).Whole()).Summary.(summaryJSON)
+	s := checkreport.Of(groupsRun(t).Whole()).Summary.(checkreport.SummaryJSON)
 	checkContains(t, s.Cause, "(jobs)")
 	outcomes := map[string]evaluate.Outcome{}
 	for _, threshold := range s.Thresholds {
@@ -75,8 +76,8 @@ func TestSummaryOfGroups(t *testing.T) {
 	if diff := cmp.Diff(want, outcomes); diff != "" {
 		t.Errorf("outcomes of backlog (-want +got):\n%s", diff)
 	}
-	count := func(m metricsJSON) int64 { return m[metrics.BlockWrite].(measure.Percentiles).Count }
-	backlog := func(m metricsJSON) float64 { return *m[metrics.Backlog].(*float64) }
+	count := func(m checkreport.MetricsJSON) int64 { return m[metrics.BlockWrite].(measure.Percentiles).Count }
+	backlog := func(m checkreport.MetricsJSON) float64 { return *m[metrics.Backlog].(*float64) }
 	jobs := s.Groups["jobs"]
 	if count(jobs) != 200 || count(s.Metrics) != 5300 || backlog(jobs) != .4 || backlog(s.Metrics) != .4 {
 		t.Errorf("jobs has %v, and the whole run %v", jobs, s.Metrics)

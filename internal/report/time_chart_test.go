@@ -1,10 +1,11 @@
-package report
+package report_test
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	"storebench/internal/report/plot"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -16,7 +17,7 @@ func TestFsyncsOverTime(t *testing.T) {
 	run.Rounds[2].Start = run.Started.Add(5 * time.Second)
 	runtest.AddFsyncsUnderLoad(run, 40*time.Second, runtest.SlowPeriods(20*time.Millisecond, 2*time.Second, 10*time.Second))
 
-	median := newTimeAxis(&run.Recording).fsyncsChart().Series[0]
+	median := plot.NewTimeAxis(&run.Recording).FsyncsChart().Series[0]
 	isSlow := func(y *float64) bool { return y != nil && *y > 0.015 }
 	if !slices.ContainsFunc(median.Y, isSlow) || median.X[0] > 1 || median.X[len(median.X)-1] < 50 {
 		t.Errorf("the medians from %v to %v s lack a slow period or an idle round", median.X[0], median.X[len(median.X)-1])

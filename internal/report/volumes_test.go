@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"encoding/json"
@@ -7,7 +7,10 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
+	"storebench/internal/report/planreport"
+	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
@@ -48,7 +51,7 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 		"ample pool": {runtest.Pool(t, ampleRates), []string{"PASS These volumes can", "The volumes share a limit on IOPS"}},
 		"lost host":  {lost, []string{"INCONCLUSIVE The host of a volume was lost", "On nats-1:/data"}},
 	} {
-		t.Run(name, func(t *testing.T) { checkContains(t, output(t, OfCheck(tt.run), "brief"), tt.want...) })
+		t.Run(name, func(t *testing.T) { checkContains(t, output(t, checkreport.Of(tt.run), "brief"), tt.want...) })
 	}
 }
 
@@ -60,7 +63,7 @@ func TestFixOfSharedLimitSuffices(t *testing.T) {
 	if len(short) != 1 || short[0].Metric != metrics.IOPSUtilization {
 		t.Fatalf("the shortages are %+v", short)
 	}
-	checkContains(t, output(t, OfCheck(run), "brief"), "Give the backend "+formatCount(short[0].Required)+" IOPS")
+	checkContains(t, output(t, checkreport.Of(run), "brief"), "Give the backend "+prose.FormatCount(short[0].Required)+" IOPS")
 	fixed := runtest.Pool(t, runtest.Rates{IOPS: short[0].Required, Throughput: poolRates.Throughput})
 	if got := evaluate.OfCheck(fixed).Verdict.Status; got != results.Pass {
 		t.Errorf("with %.0f IOPS, the verdict is %s", short[0].Required, got)
@@ -68,7 +71,7 @@ func TestFixOfSharedLimitSuffices(t *testing.T) {
 }
 
 func TestExportsHaveEveryVolume(t *testing.T) {
-	r := OfCheck(unevenRun(t))
+	r := checkreport.Of(unevenRun(t))
 	var summary struct {
 		Verdict  string
 		Volumes  []struct{ Name, Verdict string }
@@ -108,7 +111,7 @@ func TestAnswerOnOneOfSeveralServers(t *testing.T) {
 	} {
 		run := runtest.Limited(t, poolRates)
 		run.Volume.Device = system.Device{Name: "disk", Kind: kind, ThrottlesWriteback: true}
-		r := OfCheck(run.Whole())
+		r := checkreport.Of(run.Whole())
 		checkContains(t, output(t, r, "brief"), want...)
 		checkVerdict(t, r)
 		if exitsZero := r.Effect(page.Options{WarningsFail: true}) == page.NoEffect; exitsZero != (kind != "iSCSI disk") {
@@ -141,6 +144,6 @@ func TestPlanOfOneOfSeveralServers(t *testing.T) {
 		if _, c := capacity.OfPlan(plan); c.Recommended == nil || c.Recommended.Factor != tt.recommended {
 			t.Errorf("%s: recommends %+v", kind, c.Recommended)
 		}
-		checkContains(t, output(t, ofPlan(plan), "text"), tt.want)
+		checkContains(t, output(t, planreport.Of(plan), "text"), tt.want)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"storebench/internal/report"
 	"storebench/internal/report/page"
+	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/runtest"
@@ -61,7 +61,7 @@ func newRuleTest(name string, input []series, fired map[string][]alert) ruleTest
 func seriesOf(t *testing.T, file results.File) (all []series) {
 	t.Helper()
 	var text strings.Builder
-	if err := report.OfFile(file).Write(&text, "prometheus", page.Options{}); err != nil {
+	if err := savedreport.Of(file).Write(&text, "prometheus", page.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(text.String()) {

@@ -18,7 +18,7 @@ import (
 	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/profiles/metrics"
-	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
 	"storebench/internal/results/cause"
@@ -103,7 +103,7 @@ func TestGets(t *testing.T) {
 		t.Errorf("%d rounds with deliveries from idle streams, notes %q", len(seeds), run.Notes)
 	}
 	var text strings.Builder
-	must(t, report.OfCheck(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full}))
+	must(t, checkreport.Of(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full}))
 	for _, want := range []string{"get (kv)", "cold reads were not tested", "--memory-limit"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing:\n%s", want, &text)
@@ -165,7 +165,7 @@ func TestServerErrorIsTheCause(t *testing.T) {
 			verdict := evaluate.Run(run)
 			for _, name := range []string{"text", "summary"} {
 				var out strings.Builder
-				must(t, report.OfCheck(run.Whole()).Write(&out, name, page.Options{}))
+				must(t, checkreport.Of(run.Whole()).Write(&out, name, page.Options{}))
 				for _, want := range tt.want {
 					if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 						t.Errorf("no %q in:\n%s", want, &out)

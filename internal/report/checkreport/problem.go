@@ -1,0 +1,204 @@
+package checkreport
+
+import (
+	"cmp"
+	"fmt"
+
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
+	"storebench/internal/results"
+	"storebench/internal/results/evaluate"
+	"storebench/internal/text/units"
+)
+
+// Problem is a finding in sentences. Any but the claim may be empty.
+type Problem struct {
+	Claim   evaluate.Claim `json:"-"`
+	Subject subject        `json:"-"`
+
+	Cause  string `json:"cause,omitempty"`
+	Impact string `json:"impact,omitempty"`
+	Fix    string `json:"fix,omitempty"`
+	// Also describes the other problems of a run, the worst first. Only the problem of an answer has it.
+	Also []string `json:"also,omitempty"`
+
+	// Remedy is Fix without its alternative. Problems that one change removes have the same.
+	Remedy string `json:"-"`
+	// alsoBesideTables replaces Also where tables have the figures, unless it is nil.
+	alsoBesideTables []string
+	// AlsoTitles only names those problems.
+	AlsoTitles []string `json:"-"`
+}
+
+// subject is what a claim is about. The pronoun follows a clause that has named all that was tested.
+type subject struct{ Name, pronoun string }
+
+var (
+	ThisVolume   = subject{"this volume", "it"}
+	thisCluster  = subject{"this cluster", "it"}
+	theseVolumes = subject{"these volumes", "they"}
+)
+
+// subjectOf returns what a run has checked.
+func subjectOf(run *results.Run) subject {
+	if run.ChecksCluster() {
+		return thisCluster
+	}
+	return ThisVolume
+}
+
+// Stating returns the claim of a clause that has its own subject.
+func Stating(clause string) evaluate.Claim { return evaluate.Claim{Statement: clause} }
+
+// Headline returns the claim as a sentence.
+func (p Problem) Headline() string {
+	return prose.Sentences(prose.Capitalize(p.Claim.About(p.Subject.Name)))
+}
+
+func (p Problem) Lines() (lines page.Lines) {
+	lines.Add("Cause", p.Cause)
+	lines.Add("Impact", p.Impact)
+	lines.Add("Fix", p.Fix)
+	also := p.Also
+	if p.alsoBesideTables != nil {
+		also = p.alsoBesideTables
+	}
+	name := "Also"
+	for _, text := range also {
+		lines.Add(name, text)
+		name = ""
+	}
+	return lines
+}
+
+// Describe puts a finding that did not pass into words. If it is given all problems of the run, which include f, a
+// recommended volume removes those too.
+func Describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding) Problem {
+	check := f.Check()
+	reason := reasons[f.Reason]
+	if f.Outcome == evaluate.NotMeasured && f.Reason == "" {
+		reason = notMeasured
+	}
+	if f.Reason == evaluate.RateUncertain {
+		reason.text = "The volume's rate varied or may include saved credit, so " + prose.FindingTitle(f) + " could also be " +
+			prose.FormatMetric(f.Metric(), f.Bound, f.Threshold.BaseUnit())
+	}
+	if f.Reason == evaluate.ReducedSize {
+		reason = explanation{evaluate.ReducedSizeEvidence(run), evaluate.ReducedSizeFix(run)}
+	}
+	cause := describeCause(run, f, problems)
+	p := Problem{
+		Claim: check.Problem(run, f), Subject: subjectOf(run),
+		Cause:  prose.Sentences(DescribeObservation(run, f), reason.text, cause.text),
+		Impact: check.Impact.Of(run, f),
+		Fix:    cmp.Or(cause.fix, reason.fix),
+	}
+	switch {
+	case f.IsThreshold() && !f.IsFault():
+		p.Claim = doubtAbout(run, f)
+		p.Impact = "That is unknown until a run decides this threshold"
+		if f.Reason == evaluate.TooFewSamples && run.StoppedEarly {
+			p.Fix = "use --fail-fast=false"
+		}
+	case f.IsThreshold() && f.Threshold.Custom:
+		p.Claim = evaluate.Claim{Predicate: fmt.Sprintf("does not meet your threshold %s", f.Threshold)}
+		p.Impact = cmp.Or(f.Threshold.Why, "Your own objective is not met")
+	}
+	var alternative string
+	if p.Fix == "" {
+		p.Fix, alternative = UsualFix(run, f, problems)
+	}
+	p.Impact = prose.Sentences(prose.Capitalize(p.Impact))
+	p.Remedy = prose.Sentences(prose.Capitalize(p.Fix))
+	p.Fix = prose.Sentences(p.Remedy, prose.WithPrefix("Or ", alternative))
+	return p
+}
+
+// doubtAbout returns the claim for a threshold that a run has not decided.
+func doubtAbout(run *results.Run, f evaluate.Finding) evaluate.Claim {
+	switch {
+	case f.Reason == evaluate.ReducedSize:
+		return Stating("this test was too small to qualify the " + targetName(run))
+	case f.Outcome == evaluate.Undecided, f.Threshold.Custom:
+		return Stating("it is unknown whether " + prose.FindingTitle(f) + " is within its threshold")
+	}
+	return Stating("this run does not show whether the " + targetName(run) + " can sustain the workload")
+}
+
+// explanation is a sentence on why a finding has its outcome, and the fix that this calls for. Either may be empty.
+type explanation struct{ text, fix string }
+
+var notMeasured = explanation{"It was not measured", "run the check with --verbose, to see why its step did not finish"}
+
+// reasons explains the outcome of a threshold where its value does not.
+var reasons = map[evaluate.Reason]explanation{
+	evaluate.RateUncertain: {fix: "use a faster volume, or a longer --duration to measure this one more exactly"},
+	evaluate.RateUnsettled: {
+		"The volume's rate did not settle, as happens while a cache fills or burst credits run out",
+		"use a longer --duration, or --profile soak",
+	},
+	evaluate.TooFewSamples: {"There are too few samples for that percentile", "use a longer --duration"},
+	evaluate.Unfinished:    {"Operations timed out before they reached the threshold", "use a longer --duration"},
+	evaluate.GeneratorLimited: {
+		"The load generator limited the rate, and not the volume", "use a machine with faster or more CPUs",
+	},
+	evaluate.WarmCache: {
+		"The page cache could not be dropped, so reads may have been cached", "run the check directly on ext4 or XFS, with nothing in between that keeps files cached",
+	},
+	evaluate.MissingRounds: {"It was measured for only a part of its step", "use a longer --duration"},
+	evaluate.Hung:          {"The volume hung for longer than any completed write shows", "check the kernel log (dmesg)"},
+	evaluate.NoDemand: {
+		"The workload did not run, so its needs are unknown", "use a profile with the workload step, and do not skip it",
+	},
+	evaluate.Saturated: {"Requests queue even with a warm cache, so the wait may be far longer", "fix the overload first"},
+	evaluate.UncountedRequests: {
+		"The workload kept up, but no device shows how many IOPS it used. It either needs fewer, or has run on burst credits",
+		"use a volume with more IOPS, or if this one has no burst credits, raise the threshold on iops_share",
+	},
+	evaluate.OwnSaturation: {
+		"That happened while storebench saturated the volume, which may have caused it",
+		"run the check again, or use --profile soak, which watches for stalls for much longer",
+	},
+}
+
+// DescribeObservation returns what was observed.
+func DescribeObservation(run *results.Run, f evaluate.Finding) string {
+	evidence := f.Check().Evidence
+	switch {
+	case f.IsThreshold() && f.Value == nil:
+		return prose.FindingTitle(f) + " has no value"
+	case evidence != nil:
+		return evidence.Of(run, f)
+	case !f.IsThreshold():
+		return ""
+	}
+	return describeExceeded(f)
+}
+
+// describeExceeded returns the title and the result of a threshold. For the tail of the fsyncs it adds their median, which
+// shows whether all of them are slow.
+func describeExceeded(f evaluate.Finding) string {
+	text := prose.FindingTitle(f) + ": " + describeResult(f)
+	if median := f.Readings.Percentiles().P50; f.ID() == "fsync.p99" && median != nil {
+		text += "; the median is " + prose.FormatMetric(metrics.Fsync, *median, units.Seconds)
+	}
+	return text
+}
+
+// describeResult returns a text such as "22.1 ms (threshold < 10 ms)", with any operations that were lost.
+func describeResult(f evaluate.Finding) string {
+	text := prose.WithDetail(prose.FormatObserved(f), "threshold "+prose.FormatThreshold(*f.Threshold))
+	if f.Threshold.Stat.PerRound() {
+		return text
+	}
+	return text + prose.WithPrefix("; ", f.Readings.Merged().DescribeLost())
+}
+
+// targetName returns what a run checked: "volume" or "cluster".
+func targetName(run *results.Run) string {
+	if run.ChecksCluster() {
+		return "cluster"
+	}
+	return "volume"
+}

@@ -1,0 +1,436 @@
+package planreport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
+	"storebench/internal/report/checkreport"
+	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
+	"storebench/internal/results"
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/volumetype"
+	"storebench/internal/text/units"
+	"storebench/internal/upstream"
+)
+
+// Requirements is the report of what a workload needs from a volume. It is calculated, not measured: the
+// IOPS, throughput, size and fsync latency, and the cloud volume types that provide them.
+type Requirements struct {
+	capacity.Outlook
+	// Server is set if the workload was read from one server of a cluster, and is its name.
+	Server string `json:"server,omitempty"`
+	// Reasons explain each required amount in plain words.
+	Reasons []string `json:"reasons"`
+	// Warning is set if the streams exceed max_file_store, an account's max_file or max_ha_assets.
+	Warning string `json:"warning,omitempty"`
+	// Incomplete is set if the requirements may be too low, and names the reason and the fix; see evaluate.Missing.
+	Incomplete string `json:"incomplete,omitempty"`
+	// Assumptions are those that decide the requirements. The way to change one is in its text, or else in Notes.
+	Assumptions []string `json:"assumptions"`
+	Notes       []string `json:"notes"`
+
+	today  workload.Workload
+	growth results.Growth
+	given  capacity.GivenVolume
+	// sizeAssumptions are those of the Assumptions that state the size of a stream group.
+	sizeAssumptions []string
+	// inputNotes are those of the Notes that describe where the workload came from.
+	inputNotes []string
+}
+
+// NewRequirements returns the report of capacity.NewOutlook, or its error. notes describe where the workload came from.
+func NewRequirements(req capacity.Request, notes []string) (Requirements, error) {
+	outlook, err := capacity.NewOutlook(req)
+	if err != nil {
+		return Requirements{}, err
+	}
+	r := Requirements{Outlook: outlook, today: req.Workload, growth: req.Growth, given: req.Volume, inputNotes: notes}
+	w := r.Workload
+	r.Warning = checkreport.StorageWarning(w)
+	if r.Warning != "" && req.Growth.Months > 0 {
+		r.Warning = fmt.Sprintf("In month %d, %s", req.Growth.Months, prose.Uncapitalize(r.Warning))
+	}
+	r.Warning = prose.Sentences(r.Warning, checkreport.DescribeTooManyAssets(r.TooManyAssets))
+	if r.Missing.Any() {
+		e := checkreport.DescribeMissing(r.Missing, w)
+		r.Incomplete = "These requirements may be too low. " + e.Cause + " " + e.Fix
+	}
+	r.Reasons = r.explain(req.Thresholds)
+	var hints []string
+	r.Assumptions, hints = sizingAssumptions(outlook)
+	r.sizeAssumptions, _ = sizeAssumptions(w)
+	if s := w.Server; s.FixedSemaphore {
+		r.Assume(fmt.Sprintf("an I/O semaphore of %d; nats-server %s has no max_concurrent_io, so only its CPUs decide that",
+			s.Semaphore, s.Version))
+	}
+	r.Notes = prose.Unique(slices.Concat(hints, r.modelNotes(), checkreport.ModelAssumptions(w), notes))
+	return r, nil
+}
+
+// Assume adds assumptions about the workload, before those of the model.
+func (r *Requirements) Assume(assumptions ...string) {
+	r.Assumptions = slices.Concat(assumptions, r.Assumptions)
+}
+
+// AssumeObservedLoad adds the assumption of a workload whose rates come from --workload-from.
+func (r *Requirements) AssumeObservedLoad() {
+	w := r.today.Whole()
+	r.Assume(fmt.Sprintf("the observed load of %s is also the peak", prose.FormatRate(w.Rate())))
+	r.Notes = append(r.Notes, "for another load than the observed one, set "+prose.SettingName(w, "rate"))
+}
+
+// modelNotes returns what the requirements leave out.
+func (r Requirements) modelNotes() (notes []string) {
+	restart := r.Recovery.Restart
+	switch {
+	case exceededThreshold(restart, metrics.CrashRecovery) != nil:
+		notes = append(notes, "check will warn of the slow start after a crash")
+	case exceededThreshold(restart, metrics.ReplacementTime) != nil:
+		notes = append(notes, "check will warn of the slow replacement")
+	}
+	if r.ForSyncWarning > 0 {
+		notes = append(notes, "check may warn that the periodic sync can block the busiest stream for seconds, which is rare; "+
+			"more streams, a shorter sync_interval or "+prose.FormatValue(r.ForSyncWarning, units.BytesPerSecond)+" avoid that")
+	}
+	notes = append(notes, checkreport.PlacementNotes(r.ServerLoss)...)
+	if r.Demand.RandomReads > 0 {
+		notes = append(notes, "each stream loads one block at a time, so it may not reach the throughput of a fast volume")
+	}
+	if r.Workload.SerialFsyncs() > 0 {
+		notes = append(notes, "each stream waits for one fsync at a time, so more IOPS do not make up for a higher "+
+			"fsync latency, but more streams do")
+	}
+	return notes
+}
+
+// Report returns the report of the requirements.
+func (r Requirements) Report() report.Report {
+	report := report.OfPage(r.page(), r.summary(), r.Status)
+	if r.Warns { // --fail-on warn must see that behind a verdict of incomplete
+		report.Checks = append(report.Checks, page.Check{Group: report.Title, Name: "runs out", Outcome: page.Warned})
+	}
+	report.Records = r.records()
+	return report
+}
+
+// summary returns r for JSON. If the size of a stream is unknown, it omits the figures that follow from the size,
+// because only a sentence can say that they are lower bounds.
+func (r Requirements) summary() Requirements {
+	if r.SizeKnown {
+		return r
+	}
+	omitRecovery := func(restart *capacity.Restart) {
+		restart.CrashRecovery = 0
+		restart.FailureThreshold = 0
+	}
+	omitRecovery(&r.Restart)
+	r.Recovery.AfterCrash = 0
+	r.Recovery.Pod.FailureThreshold = 0
+	r.Volumes = slices.Clone(r.Volumes)
+	for i := range r.Volumes {
+		omitRecovery(&r.Volumes[i].Restart)
+	}
+	r.Demand.Space = 0
+	r.Demand.RecoveryReads = 0
+	return r
+}
+
+// explain returns a sentence on why each amount is required. Throughput is first, because the IOPS may follow from it.
+func (r Requirements) explain(thresholds []profiles.Threshold) (reasons []string) {
+	add := func(name string, quantity volumetype.Quantity, required capacity.Requirement) {
+		if required.Required > 0 {
+			reasons = append(reasons, explainRequirement(name, quantity, required, r.Workload, thresholds))
+		}
+	}
+	add("Throughput", volumetype.Throughput, r.Throughput)
+	add("IOPS", volumetype.IOPS, r.IOPS)
+	if r.coversStore() {
+		add("Size", volumetype.Size, r.knownSize())
+	}
+	add("Latency", volumetype.FsyncLatency, r.FsyncLatency)
+	return reasons
+}
+
+// explainRequirement returns the reason for a required amount of w, after the name of its quantity.
+func explainRequirement(
+	name string, quantity volumetype.Quantity, required capacity.Requirement, w workload.Workload, thresholds []profiles.Threshold,
+) string {
+	i := slices.IndexFunc(required.Needs, func(n capacity.Need) bool { return n.Required == required.Required })
+	need := capacity.DecidingNeed{Need: required.Needs[i], Quantity: quantity, Workload: w, FormatAmount: prose.QuantityUnits[quantity].Amount}
+	for _, server := range w.EachServer() {
+		if server.Member == need.Server {
+			need.Workload = server
+			break
+		}
+	}
+	for _, t := range thresholds {
+		if t.String() == need.Threshold {
+			need.From = t
+		}
+	}
+	reason := need.Reason()
+	if need.From.Custom {
+		reason += " (your threshold " + need.Threshold + ")"
+	}
+	return name + prose.WithPrefix(" of ", need.Server) + ": " + reason + "."
+}
+
+// caveat returns what every reader of the requirements must know about their basis.
+func (r Requirements) caveat() string {
+	var growth string
+	if r.growth.PerMonth == 0 {
+		growth = "They are for a constant load; --growth plans for a rising one"
+	}
+	return prose.Sentences(
+		"These figures come from a model",
+		fmt.Sprintf("All but the size include a %.0f%% margin, which usually covers its error", 100*(workload.Margin-1)), growth,
+		"--instance-type adds the disk limits of your machines. No cloud volume was tested, so run a check on yours, with the same workload")
+}
+
+// page lays out the requirements. What decides them is always on the screen, and the assumptions fill the rest.
+func (r Requirements) page() page.Page {
+	p := page.Page{Title: "Volume requirements", Scope: r.scope(), Figures: r.figures(), Parts: r.parts()}
+	r.addAnswer(&p)
+	r.addAssumptions(&p)
+	return p
+}
+
+// scope returns the workload. The details have it in full.
+func (r Requirements) scope() (lines page.Lines) {
+	const maxGroups = 3
+	switch c := r.today.Cluster; {
+	case c != nil:
+		lines.Add("Cluster", page.JoinNonEmpty(units.Plural(c.ClusterSize(), "server"),
+			units.Plural(c.StreamCount(), "stream"), units.Plural(c.ConsumerCount(), "consumer"), prose.FormatRate(c.Rate())))
+	case len(r.today.Streams) > maxGroups:
+		lines = prose.WorkloadSummary(r.today)
+	default:
+		lines = prose.WorkloadLines(r.today)
+	}
+	if f := r.Forecast; r.growth.PerMonth > 0 {
+		lines.Add("Growth", fmt.Sprintf("the load rises by %s, to %s in month %d",
+			describeGrowthRate(r.growth), prose.FormatRate(f.ByMonth[f.Months].Rate), f.Months))
+	}
+	if r.ServerLoss == nil || r.Workload.Server.Version != "" {
+		lines.Add("Server", r.describeSettings())
+	}
+	return lines
+}
+
+// describeSettings returns the server settings for which the requirements hold.
+func (r Requirements) describeSettings() string {
+	s := r.Workload.Server
+	return page.JoinNonEmpty(prose.WithPrefix("defaults of ", s.Version), fmt.Sprintf("sync_interval %s, cipher %s, I/O semaphore %d",
+		s.SyncInterval, cmp.Or(s.Cipher, "none"), cmp.Or(s.Semaphore, upstream.DefaultConcurrentIO)))
+}
+
+// parts returns the needs and the volumes that meet them, and then the reasons and the details.
+func (r Requirements) parts() []page.Part {
+	recommended := r.volumesTable("Cloud volumes (untested)", r.With(capacity.Recommended))
+	if r.given.Size > 0 { // the user has chosen
+		recommended.Visibility = page.Verbose
+	}
+	growth := growthPartsOf(r.Forecast, r.forecastVolume())
+	for i, part := range growth {
+		if part.Visibility == page.FoldedOnPages {
+			growth[i].Visibility = page.Folded
+		}
+	}
+	why := page.BulletList("Why", r.Reasons...)
+	why.Footnote = r.caveat()
+	why.Visibility = page.Verbose
+	serverLoss := checkreport.ServerLossPart(r.ServerLoss, r.growth)
+	serverLoss.Footnote = prose.Sentences(serverLoss.Footnote, r.describeRemovedRedundancy())
+	serverLoss.Lines.Add("Placement", checkreport.DescribePlacement(r.ServerLoss))
+	serverLoss.Lines.Add("Lost server", prose.Sentences(checkreport.DescribeServerLoss(r.ServerLoss), r.describeLostRedundancy()))
+	serverLoss.Visibility = page.Verbose
+	input := page.Part{Title: "Workload and settings", Lines: prose.WorkloadLines(r.today)}
+	input.Lines.Add("Server", r.describeSettings())
+	return slices.Concat(
+		[]page.Part{r.overviewPart(), recommended}, growth, []page.Part{why, serverLoss},
+		page.Fold(
+			page.BulletList("Warnings", r.Warning),
+			page.BulletList("All assumptions", r.Assumptions...),
+			page.BulletList("Notes", r.Notes...),
+			r.needsPart(),
+			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
+			r.unsuitablePart(),
+			checkreport.RecoveryPart(&r.Recovery, r.recoveryVolume()),
+			r.restartPart(),
+			input,
+		))
+}
+
+// addAnswer sets the answer of the page: what to buy, and then what could make that wrong.
+func (r Requirements) addAnswer(p *page.Page) {
+	if label, text := r.describeVerdict(); text != "" {
+		p.Status = r.Status.String()
+		p.Answer.Add(label, text)
+		p.Answer.Add("Required", r.headline())
+	} else {
+		p.Answer.Add("REQUIRED", r.headline())
+	}
+	p.Answer.Add("INCOMPLETE", r.Incomplete)
+	p.Answer.Add("Limit", checkreport.DescribeLimitsToRaise(r.Workload, r.TooManyAssets))
+	p.Answer.Add("Warning", prose.Sentences(prose.Capitalize(checkreport.UnlimitedGrowthNote(r.Workload))))
+	p.Answer.Add("Warning", r.describeLowMemory())
+	if !r.Unjudged || r.Status == results.Fail { // otherwise the verdict names them
+		p.Answer.Add("Warning", r.describeUnmodeled())
+	}
+	p.Answer.Add("Instance", r.describeInstance())
+	p.Answer.Add("Cloud", r.describeNoVolume())
+	p.Answer.Add("Elections", r.describeElections())
+	p.Brief = append(slices.Clone(p.Answer[1:]), prose.SentenceLines("Assumes", r.mainAssumptions())...)
+
+	p.Answer.Add("Layout", checkreport.SummarizePlacement(r.ServerLoss))
+	p.Answer = append(p.Answer, prose.SentenceLines("Risks", r.risks())...)
+}
+
+// risks returns what a failure does to servers with the required volumes.
+func (r Requirements) risks() []string {
+	return prose.Unique([]string{
+		checkreport.SummarizeServerLoss(r.ServerLoss), checkreport.SummarizeRecovery(&r.Recovery, results.PassPromise.Ack), r.describeSlowRecovery(),
+		r.describeSlowWarmup(),
+	})
+}
+
+// addAssumptions adds the main assumptions and then the notes, as far as they fit on the screen. It adds
+// at least one, and says how many it has left out.
+func (r Requirements) addAssumptions(p *page.Page) {
+	answer := p.Answer
+	notes := r.inputNotes
+	if r.ServerLoss == nil { // a single server leaves room for the notes on the model
+		notes = slices.Concat(notes, r.Notes)
+	}
+	all := prose.SentenceLines("Assumes", r.mainAssumptions())
+	all.Add("Note", prose.Unique(notes)...)
+	for shown := min(len(all), checkreport.ScreenHeight); ; shown-- {
+		p.Answer = slices.Concat(answer, all[:shown])
+		p.More = "For the reasons, all assumptions and other volumes, add -v."
+		if omitted := len(all) - shown; omitted > 0 {
+			p.More = fmt.Sprintf("For the reasons, and %d more of the assumptions and notes, add -v.", omitted)
+		}
+		if shown <= 1 || p.Height() <= checkreport.ScreenHeight {
+			return
+		}
+	}
+}
+
+// figures returns each required amount, with the need that decides it.
+func (r Requirements) figures() (figures []page.Figure) {
+	add := func(name string, q volumetype.Quantity, required capacity.Requirement) {
+		if required.Required > 0 {
+			figures = append(figures, page.Figure{
+				Name: name, Value: prose.QuantityUnits[q].Amount(required.Required), Note: "set by: " + required.DecidedBy.Name(),
+			})
+		}
+	}
+	add("Operations", volumetype.IOPS, r.IOPS)
+	add("Throughput", volumetype.Throughput, r.Throughput)
+	add("Size", volumetype.Size, r.Size)
+	add("Median fsync, at most", volumetype.FsyncLatency, r.FsyncLatency)
+	return figures
+}
+
+// coversStore reports whether the required size and the crash recovery time are worth showing: either the
+// size of every stream is known, or the streams of known size need more than the smallest volume.
+func (r Requirements) coversStore() bool {
+	return r.SizeKnown || r.MinSize.Required > prose.SmallestVolume
+}
+
+// knownSize returns the requirement of the streams whose size is known.
+func (r Requirements) knownSize() capacity.Requirement {
+	if r.SizeKnown {
+		return r.Size
+	}
+	return r.MinSize
+}
+
+// headline returns the required amounts, and the server that they are for.
+func (r Requirements) headline() string {
+	text := "A volume with " + prose.DescribeAmounts(r.Amounts()) + ", on " + r.describeServers() + "."
+	if r.growth.PerMonth > 0 {
+		text = fmt.Sprintf("For month %d, %s", r.growth.Months, prose.Uncapitalize(text))
+	}
+	switch {
+	case r.SizeKnown:
+	case r.coversStore():
+		size := prose.QuantityUnits[volumetype.Size].Amount(r.MinSize.Required)
+		text += " The size is " + size + ", plus the streams of unknown size."
+	default:
+		text += " The size is unknown."
+	}
+	text += prose.WithPrefix(" ", r.describeLifetime())
+	maySpread := r.hasR1Streams() && r.Workload.StreamCount() > 1 && r.Server == "" && r.ServerLoss == nil && r.Workload.Servers == 0
+	if maySpread {
+		text += " If the streams are spread over a cluster, give its size with --servers."
+	}
+	return text
+}
+
+func (r Requirements) hasR1Streams() bool {
+	return slices.ContainsFunc(r.Workload.Streams, func(g workload.StreamGroup) bool { return !g.Replicated() })
+}
+
+// describeServers returns the servers that each need a volume, and the streams that they hold.
+func (r Requirements) describeServers() string {
+	replicas := r.Workload.Streams[0].Replicas
+	differs := func(g workload.StreamGroup) bool { return g.Replicas != replicas }
+	switch {
+	case r.ServerLoss.HasUnreadServers():
+		return "each server that was read"
+	case r.ServerLoss != nil:
+		return fmt.Sprintf("each of the %d servers", r.ServerLoss.Servers)
+	case r.Server != "" || !r.Workload.Replicated():
+		return "a server that holds " + r.describeStreams()
+	case slices.ContainsFunc(r.Workload.Streams, differs):
+		return "each server that holds " + r.describeStreams()
+	}
+	return fmt.Sprintf("each of %d servers that hold %s", replicas, r.describeStreams())
+}
+
+// describeStreams returns the streams that a server is assumed to hold, such as "all 12 streams".
+func (r Requirements) describeStreams() string {
+	count := r.Workload.StreamCount()
+	switch {
+	case count == 1:
+		return "the stream"
+	case r.Server != "":
+		return "the " + units.Plural(count, "stream") + " of " + r.Server
+	case count == 2:
+		return "both streams"
+	}
+	return "all " + units.Plural(count, "stream")
+}
+
+// needsPart lists each purpose for which a quantity such as IOPS is needed.
+func (r Requirements) needsPart() page.Part {
+	p := page.Part{
+		Title:        "All needs",
+		Columns:      []string{"needed for", "#workload uses", "#required", "basis"},
+		Footnote:     "The strictest need for each quantity decides.",
+		KeepTogether: true,
+	}
+	add := func(q volumetype.Quantity, required capacity.Requirement) {
+		u := prose.QuantityUnits[q]
+		for _, n := range required.Needs {
+			p.Rows = append(p.Rows, []string{
+				u.Name + ", " + n.Purpose.Name(), u.Number(n.Demand), u.Number(n.Required),
+				cmp.Or(n.Threshold, n.Purpose.Basis()),
+			})
+		}
+	}
+	add(volumetype.IOPS, r.IOPS)
+	add(volumetype.Throughput, r.Throughput)
+	if r.coversStore() {
+		add(volumetype.Size, r.knownSize())
+	}
+	add(volumetype.FsyncLatency, r.FsyncLatency)
+	return p
+}

@@ -1,0 +1,180 @@
+package planreport
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"storebench/internal/report/page"
+	"storebench/internal/report/prose"
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/volumetype"
+)
+
+// describeInstance returns what the user's instance type sustains, and what it lacks. It returns "" without one.
+func (r Requirements) describeInstance() string {
+	instance := r.Instance
+	if instance == nil {
+		return ""
+	}
+	sustains := fmt.Sprintf("%s sustains %s and %s on all its disks together", instance.Name,
+		prose.QuantityUnits[volumetype.IOPS].Amount(instance.IOPS), prose.QuantityUnits[volumetype.Throughput].Amount(instance.Throughput))
+	short := instance.Shortfall
+	if short == nil {
+		return sustains + ", which suffices."
+	}
+	return fmt.Sprintf("%s, so no volume reaches the required %s on it. Choose a larger instance type.",
+		sustains, prose.QuantityUnits[short.Quantity].Amount(short.Required))
+}
+
+// onInstance returns a suffix such as " on t3.medium", or "" without an instance type.
+func (r Requirements) onInstance() string {
+	if r.Instance == nil {
+		return ""
+	}
+	return " on " + r.Instance.Name
+}
+
+// instanceRunsOut reports whether the forecast ends at a limit of the instance, rather than at one of the volume.
+func (r Requirements) instanceRunsOut() bool {
+	f := r.Forecast
+	if r.Instance == nil || f == nil || f.RunsOut == nil {
+		return false
+	}
+	limitsIOPS := f.RunsOut.Resource == capacity.IOPS && f.Volume.IOPS == r.Instance.IOPS
+	limitsThroughput := f.RunsOut.Resource == capacity.Throughput && f.Volume.Throughput == r.Instance.Throughput
+	return limitsIOPS || limitsThroughput
+}
+
+// describeNoVolume returns why no cloud volume meets the requirements. It returns "" if one does, or would on a larger
+// instance.
+func (r Requirements) describeNoVolume() string {
+	limitedByInstance := slices.ContainsFunc(r.Volumes, func(v capacity.Volume) bool { return v.LimitedByInstance })
+	if len(r.With(capacity.Recommended)) > 0 || limitedByInstance {
+		return ""
+	}
+	lacking := func(quantities ...volumetype.Quantity) []capacity.Volume {
+		return slices.DeleteFunc(r.With(capacity.Insufficient), func(v capacity.Volume) bool {
+			return !slices.Contains(quantities, v.Shortfall.Quantity)
+		})
+	}
+	// A type that is too small has that shortfall, whatever its rates are.
+	reason := "of this size is fast enough"
+	candidates := lacking(volumetype.IOPS, volumetype.Throughput)
+	if len(candidates) == 0 {
+		reason = "is large enough"
+		candidates = lacking(volumetype.Size)
+	}
+	if len(candidates) == 0 {
+		return "No listed cloud volume has a low enough fsync latency."
+	}
+	closest := slices.MaxFunc(candidates, func(a, b capacity.Volume) int {
+		return cmp.Compare(a.Shortfall.Offered/a.Shortfall.Required, b.Shortfall.Offered/b.Shortfall.Required)
+	})
+	return fmt.Sprintf("No listed cloud volume %s: %s has at most %s. Split the workload over more servers.",
+		reason, prose.VolumeName(closest), shortfallUnit(closest).Amount(closest.Shortfall.Offered))
+}
+
+// volumesTable lists what to order of each volume, in the units of its vendor.
+func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page.Part {
+	p := page.Part{Title: title, Columns: []string{title, "size", "IOPS", "throughput"}, KeepTogether: true}
+	var legend []string
+	for _, v := range volumes {
+		unit := prose.QuantityUnits[volumetype.IOPS]
+		iops, iopsLegend := volumeRateCell(
+			v.ProvisionIOPS, unit.Number(math.Floor(v.IOPS)), unit.Number(math.Floor(v.BurstIOPS)))
+		unit = throughputUnit(v)
+		throughput, throughputLegend := volumeRateCell(
+			v.ProvisionThroughput, unit.Amount(v.Throughput), unit.Number(v.BurstThroughput))
+		p.Rows = append(p.Rows, []string{prose.VolumeName(v), r.describeSize(v), iops, throughput})
+		legend = append(legend, iopsLegend, throughputLegend)
+	}
+	legend = prose.Unique(legend)
+	if len(legend) == 0 {
+		legend = []string{"These IOPS and this throughput come with the volume, at no extra cost."}
+	}
+	if slices.ContainsFunc(volumes, r.looksTooSlow) {
+		legend = append(legend, "1 MiB/s is 1.05 MB/s.")
+	}
+	if r.FsyncLatency.Required > 0 {
+		legend = append(legend, "Vendors publish no fsync latency, so any of these may be too slow.")
+	}
+	p.Footnote = strings.Join(legend, " ")
+	return p
+}
+
+// looksTooSlow reports whether the throughput of v is a lower number than the required one only because of its unit.
+func (r Requirements) looksTooSlow(v capacity.Volume) bool {
+	required := r.Throughput.Required
+	inVendorUnit := v.Throughput / throughputUnit(v).Size
+	return v.Throughput >= required && inVendorUnit < required/prose.QuantityUnits[volumetype.Throughput].Size
+}
+
+// volumeRateCell formats the IOPS or the throughput of a volume. legend explains the cell's mark, and is
+// empty if the cell has none.
+func volumeRateCell(mustProvision bool, sustained, burst string) (cell, legend string) {
+	reliesOnBurst := burst != prose.Missing
+	switch {
+	case mustProvision:
+		return sustained + "*", "* Provision this value, at extra cost."
+	case reliesOnBurst:
+		return prose.WithDetail(sustained, burst), "In parentheses: a burst that the volume relies on."
+	}
+	return sustained, ""
+}
+
+// describeSize returns the size of a recommended volume. If the store's size is unknown, it returns the minimum size at
+// which the volume is fast enough.
+func (r Requirements) describeSize(v capacity.Volume) string {
+	size := prose.WithDetail(prose.QuantityUnits[volumetype.Size].Amount(float64(v.MinSize)), v.Tier)
+	switch {
+	case r.SizeKnown:
+		return size
+	case v.MinSize > prose.SmallestVolume:
+		return "your size, ≥ " + size
+	}
+	return "your size"
+}
+
+// throughputUnit returns the unit in which the vendor of v states throughput.
+func throughputUnit(v capacity.Volume) prose.QuantityUnit {
+	return prose.QuantityUnit{Name: strings.TrimPrefix(v.ThroughputUnit.String(), Size: "1") + "/s", float64(v.ThroughputUnit)}
+}
+
+// unsuitablePart lists the types that are not worth buying, each with the reason.
+func (r Requirements) unsuitablePart() page.Part {
+	p := page.Part{Title: "Unsuitable volumes", Columns: []string{"volume type", "reason"}, KeepTogether: true}
+	for _, v := range r.With(capacity.Oversized, capacity.Insufficient) {
+		p.Rows = append(p.Rows, []string{v.Title, describeUnsuitable(v)})
+	}
+	return p
+}
+
+// shortfallUnit returns the unit of the quantity that v lacks.
+func shortfallUnit(v capacity.Volume) prose.QuantityUnit {
+	quantity := v.Shortfall.Quantity
+	if quantity == volumetype.Throughput {
+		return throughputUnit(v)
+	}
+	return prose.QuantityUnits[quantity]
+}
+
+// describeUnsuitable returns what a volume type lacks, or the excessive size that it would need.
+func describeUnsuitable(v capacity.Volume) string {
+	short := v.Shortfall
+	onlyOversized := short == nil
+	if onlyOversized {
+		return "fast enough only at " + prose.QuantityUnits[volumetype.Size].Amount(float64(v.MinSize)) + " or more"
+	}
+	u := shortfallUnit(v)
+	offered := "at most " + u.Amount(short.Offered)
+	if v.LimitedByInstance {
+		offered += " on this instance"
+	}
+	if volumetype.Quantity(short.Quantity) == volumetype.FsyncLatency {
+		offered = u.Amount(short.Offered) + " per fsync"
+	}
+	return offered + ", needs " + u.Number(short.Required)
+}
