@@ -49,15 +49,15 @@ linters:
           files: [$all, "!**/cmd/storebench/*.go"]
           deny:
             - { pkg: storebench/internal/cli, desc: only main imports the command line }
-        # The core (check, bench and plan) and the shared packages import no add-on. In internal/cli,
-        # only the add-ons' own commands and the files that register them do.
+        # The core (check, bench and plan) and the shared packages import no add-on. In internal/cli, only the files
+        # that register them do, and the commands of k8s, which take the flags of check.
         add-ons:
           files:
             - $all
             - "!$test"
             - "!**/internal/{doctor,k8s,powercut,faultfs}/**"
             - "!**/internal/{testutil,lab}/**"
-            - "!**/internal/cli/{collect,doctor,k8s,k8scheck,k8sservers,powercut,simulate}.go"
+            - "!**/internal/cli/{collect,k8s,k8scheck,k8sservers}.go"
             - "!**/internal/cli/{main,root}.go"
           deny:
             - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }

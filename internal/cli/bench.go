@@ -9,9 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/report"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/upstream"
 )
 
@@ -109,8 +111,8 @@ func (f *benchFlags) addTo(cmd *cobra.Command) {
 		report.BenchFormats)
 	f.addCaseFlags(cmd)
 	f.Rounds = 3
-	addFlag(cmd, &f.Rounds, "rounds", wholeNumber(1, 1000), "measure each test case `N` times (default 3)")
-	f.out.addHistogram(cmd)
+	command.AddFlag(cmd, &f.Rounds, "rounds", wholeNumber(1, 1000), "measure each test case `N` times (default 3)")
+	f.out.AddHistogram(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("profile").Usage = "take the base workload from the profile with this `NAME`, or from a file"
 	flags.Lookup("verbose").Usage = "also print all measurements of each test case"
@@ -168,7 +170,7 @@ func (f *benchFlags) rejectIneffectiveFlags(cmd *cobra.Command) error {
 		if dependsOnProbes && !affectsSelected {
 			selected := cmp.Or(strings.Join(f.Probes, ", "), "the default steps")
 			affected := strings.Join(engine.ProbesWith(inputs), ",")
-			return usagef("--%s has no effect on %s; it applies to --probe %s", name, selected, affected)
+			return cmderr.Usagef("--%s has no effect on %s; it applies to --probe %s", name, selected, affected)
 		}
 	}
 	return nil

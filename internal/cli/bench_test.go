@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
@@ -57,7 +58,7 @@ func TestBenchFlagsNeedAProbe(t *testing.T) {
 				want = "missing DIR"
 			}
 			_, err := executeRoot(t, args...)
-			if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
+			if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), want) {
 				t.Errorf("%q: got %v, want a usage error with %q", args, err, want)
 			}
 		}
@@ -75,22 +76,22 @@ func TestBenchExitCode(t *testing.T) {
 		rates    []float64
 		want     int
 	}{
-		{"", []float64{100}, exitPass},
-		{results.Aborted, []float64{0}, exitPass},
-		{"", nil, exitTool},
-		{results.ToolError, []float64{100}, exitTool},
-		{results.Full, []float64{100}, exitTool},
-		{results.Stalled, []float64{100}, exitFail},
-		{results.VolumeError, nil, exitFail},
-		{results.Corruption, nil, exitFail},
-		{results.Interrupted, []float64{100}, exitInterrupted},
+		{"", []float64{100}, command.ExitPass},
+		{results.Aborted, []float64{0}, command.ExitPass},
+		{"", nil, command.ExitTool},
+		{results.ToolError, []float64{100}, command.ExitTool},
+		{results.Full, []float64{100}, command.ExitTool},
+		{results.Stalled, []float64{100}, command.ExitFail},
+		{results.VolumeError, nil, command.ExitFail},
+		{results.Corruption, nil, command.ExitFail},
+		{results.Interrupted, []float64{100}, command.ExitInterrupted},
 	} {
 		bench := runtest.Bench([]results.Settings{{Concurrency: 1}},
 			func(results.Settings) []float64 { return test.rates })
 		if test.incident != "" {
 			bench.Incidents = []results.Incident{{Kind: test.incident}}
 		}
-		got := exitCode(new(outputs).exitError(savedreport.Of(results.File{Bench: bench})))
+		got := command.ExitCode(new(command.Outputs).ExitError(savedreport.Of(results.File{Bench: bench})))
 		if got != test.want {
 			t.Errorf("incident %q, rounds %v: exit code %d, want %d", test.incident, test.rates, got, test.want)
 		}

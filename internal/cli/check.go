@@ -8,19 +8,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/engine/running"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
 // checkFlags are the flags of check.
 type checkFlags struct {
 	runFlags
-	login loginFlags
+	login command.LoginFlags
 	ssh   sshFlags
 
 	// What runs, and under which conditions.
@@ -57,14 +59,14 @@ Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 	}
 	f.workloadFlags.addTo(cmd)
 	f.runFlags.addTo(cmd, "how long to measure, such as 5m\n (default: the `TIME` that the profile sets)", report.CheckFormats)
-	f.out.addVerdictFlags(cmd, &f.thresholds)
-	f.out.addHistogram(cmd)
+	f.out.AddVerdictFlags(cmd, &f.thresholds)
+	f.out.AddHistogram(cmd)
 	f.volumeType.addTo(cmd)
 	f.addStepFlags(cmd)
 	f.addGateFlags(cmd)
 	f.ssh.addTo(cmd)
 	markRare(cmd, "sudo", "remote-binary")
-	f.login.addTo(cmd)
+	f.login.AddTo(cmd)
 	cmd.Flags().Lookup("creds").Usage = "credentials `FILE` for nats://HOST (default: $NATS_CREDS) " +
 		"and for --workload-from"
 	markRare(cmd, "context", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
@@ -81,15 +83,15 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 		"run only this `LIST` of the profile's steps, such as fsync,lastChecksum. A partial run cannot pass")
 	addListFlag(cmd, &f.skip, "skip", nonEmpty, "failover,cluster",
 		"skip this `LIST` of steps. A partial run cannot pass")
-	addFlag(cmd, &f.concurrency, "concurrency", concurrency,
+	command.AddFlag(cmd, &f.concurrency, "concurrency", concurrency,
 		"`N` concurrent operations (default 1)\n when measuring fsync, lastChecksum and WriteFullState")
 	flags.BoolVar(&f.allowLive, "allow-live", false, "run beside live JetStream data, and stop if latency rises. "+
 		"On a volume, only the rate-limited steps run. On a cluster, the load rises gradually")
 	flags.BoolVar(&f.precondition, "precondition", false,
 		"write the scratch space once before measuring, for volumes on which the first write to a block is slow")
-	addRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
 		"skip the check and exit 0 if `PATH` exists or cannot be looked up; meant for init containers")
-	addFlag(cmd, &f.maxFootprint, "max-footprint", storageSize,
+	command.AddFlag(cmd, &f.maxFootprint, "max-footprint", command.StorageSize,
 		"on a cluster, store at most `SIZE` on each server\n (default "+running.DefaultFootprint.String()+"). "+
 			"Each server needs four times that much unreserved JetStream storage")
 	markRare(cmd, "probe", "skip", "allow-live", "precondition", "skip-if-exists")
@@ -159,7 +161,7 @@ func (f *checkFlags) requestFor(cmd *cobra.Command, args []string) (req engine.R
 	if err := rejectSSHFlags(cmd); err != nil {
 		return req, false, err
 	}
-	forCluster, err = f.login.selectsCluster(cmd, args, "creds")
+	forCluster, err = f.login.SelectsCluster(cmd, args, "creds")
 	if err == nil {
 		req, err = f.checkRequest(cmd, args, forCluster)
 	}
@@ -202,7 +204,7 @@ func addCatchupMemoryThreshold(req *engine.Request) error {
 	}
 	threshold, err := profiles.ParseThreshold(fmt.Sprint(metrics.CatchupMemory, " < ", server.Memory))
 	if err != nil {
-		return usagef("--memory-limit: %w", err)
+		return cmderr.Usagef("--memory-limit: %w", err)
 	}
 	req.Thresholds = append(req.Thresholds, threshold)
 	return nil
@@ -213,11 +215,11 @@ func addCatchupMemoryThreshold(req *engine.Request) error {
 func (f *checkFlags) rejectConflicts(cmd *cobra.Command, forCluster bool) error {
 	switch {
 	case forCluster:
-		return failIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
+		return command.FailIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
 			volumeOnlyFlags...)
 	case f.precondition && f.allowLive:
-		return usagef("--precondition cannot be used with --allow-live: " +
+		return cmderr.Usagef("--precondition cannot be used with --allow-live: " +
 			"it writes at full speed and would slow down the live store")
 	}
-	return failIfGiven(cmd, "applies only to a running cluster; for a directory, use --min-free", "max-footprint")
+	return command.FailIfGiven(cmd, "applies only to a running cluster; for a directory, use --min-free", "max-footprint")
 }

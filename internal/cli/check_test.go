@@ -12,11 +12,13 @@ import (
 	"sync"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/sys/host"
+	"storebench/internal/text/cmderr"
 )
 
 // thisHost saves the tests from describing this machine thousands of times.
@@ -32,7 +34,7 @@ func parseCheck(t *testing.T, stderr io.Writer, args ...string) (engine.Request,
 	cmd.SetContext(t.Context())
 	cmd.SetErr(stderr)
 	if err := cmd.ParseFlags(args); err != nil {
-		return engine.Request{}, asUsage(err)
+		return engine.Request{}, cmderr.AsUsage(err)
 	}
 	return f.checkRequest(cmd, []string{"/data"}, false)
 }
@@ -101,34 +103,34 @@ func TestServerSettings(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--server-version", "2.15.1"}, exitPass, "semaphore=4096 "},
-		{[]string{"--server-version", "v2.16.0-RC.1"}, exitPass, "2.16 is treated as 2.15"},
-		{[]string{"--server-version", "2.12.4", "--io-semaphore", "32"}, exitPass, "semaphore=32 "},
-		{[]string{"--nats-config", semaphore16}, exitPass, "sync=always cipher=none semaphore=16 "},
-		{[]string{"--nats-config", semaphore16, "--sync", "default", "--io-semaphore", "8"}, exitPass, "sync=2m cipher=none semaphore=8 "},
-		{[]string{"--nats-config", semaphore16, "--server-version", "2.12.4"}, exitUsage, "max_concurrent_io"},
-		{[]string{"--nats-config", conf("jetstream { key: $" + canary + ", cipher: aes }")}, exitPass, "cipher=aes"},
-		{[]string{"--nats-config", conf("jetstream { cipher: aes }")}, exitPass, "cipher=none"},
-		{[]string{"--nats-config", conf("jetstream { sync_interval: 2m }")}, exitPass, "sync_interval is not in quotes"},
-		{[]string{"--nats-config", conf("jetstream { max_concurrent_io: $" + canary + " }")}, exitUsage, "nats.conf:2:13"},
-		{[]string{"--nats-config", conf("jetstream {")}, exitUsage, "nats.conf:"},
-		{[]string{"--nats-server", binary("nats-server: v2.12.4")}, exitPass, "version=2.12.4 "},
-		{[]string{"--nats-server", binary("nats-server: v2.9.25")}, exitUsage, "2.10 or newer"},
-		{[]string{"--nats-server", binary("another tool")}, exitUsage, "another tool"},
+		{[]string{"--server-version", "2.15.1"}, command.ExitPass, "semaphore=4096 "},
+		{[]string{"--server-version", "v2.16.0-RC.1"}, command.ExitPass, "2.16 is treated as 2.15"},
+		{[]string{"--server-version", "2.12.4", "--io-semaphore", "32"}, command.ExitPass, "semaphore=32 "},
+		{[]string{"--nats-config", semaphore16}, command.ExitPass, "sync=always cipher=none semaphore=16 "},
+		{[]string{"--nats-config", semaphore16, "--sync", "default", "--io-semaphore", "8"}, command.ExitPass, "sync=2m cipher=none semaphore=8 "},
+		{[]string{"--nats-config", semaphore16, "--server-version", "2.12.4"}, command.ExitUsage, "max_concurrent_io"},
+		{[]string{"--nats-config", conf("jetstream { key: $" + canary + ", cipher: aes }")}, command.ExitPass, "cipher=aes"},
+		{[]string{"--nats-config", conf("jetstream { cipher: aes }")}, command.ExitPass, "cipher=none"},
+		{[]string{"--nats-config", conf("jetstream { sync_interval: 2m }")}, command.ExitPass, "sync_interval is not in quotes"},
+		{[]string{"--nats-config", conf("jetstream { max_concurrent_io: $" + canary + " }")}, command.ExitUsage, "nats.conf:2:13"},
+		{[]string{"--nats-config", conf("jetstream {")}, command.ExitUsage, "nats.conf:"},
+		{[]string{"--nats-server", binary("nats-server: v2.12.4")}, command.ExitPass, "version=2.12.4 "},
+		{[]string{"--nats-server", binary("nats-server: v2.9.25")}, command.ExitUsage, "2.10 or newer"},
+		{[]string{"--nats-server", binary("another tool")}, command.ExitUsage, "another tool"},
 	} {
 		if runtime.GOOS == "windows" && test.args[0] == "--nats-server" {
 			continue // needs a shell
 		}
 		req, err := parseCheck(t, io.Discard, test.args...)
-		got := errorText(err)
+		got := command.ErrorText(err)
 		if err == nil {
 			profile, _ := json.Marshal(req.Profile)
 			s := req.Profile.Workload.Server
 			got = fmt.Sprintf("sync=%s cipher=%s semaphore=%d version=%s %q %s",
 				s.SyncInterval, cmp.Or(s.Cipher, workload.CipherNone), s.Semaphore, s.Version, req.Notes, profile)
 		}
-		if exitCode(err) != test.code || !strings.Contains(got, test.want) || strings.Contains(got, canary) {
-			t.Errorf("%q: exit code %d, want %d and %q without the secret:\n%.600s", test.args, exitCode(err), test.code, test.want, got)
+		if command.ExitCode(err) != test.code || !strings.Contains(got, test.want) || strings.Contains(got, canary) {
+			t.Errorf("%q: exit code %d, want %d and %q without the secret:\n%.600s", test.args, command.ExitCode(err), test.code, test.want, got)
 		}
 	}
 }

@@ -3,21 +3,23 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/text/cmderr"
 )
 
 // requestForAddresses returns the request for a check of the volumes in args.
 func (f *checkFlags) requestForAddresses(cmd *cobra.Command, args []string) (req engine.Request, _ error) {
 	if len(args) > workload.MaxServers {
-		return req, usagef("%d volumes are more than the limit of %d", len(args), workload.MaxServers)
+		return req, cmderr.Usagef("%d volumes are more than the limit of %d", len(args), workload.MaxServers)
 	}
-	volumes, err := f.ssh.parseVolumes(cmd, args, f.out.quiet)
+	volumes, err := f.ssh.parseVolumes(cmd, args, f.out.Quiet)
 	if err != nil {
 		return req, err
 	}
-	if err := rejectLoginFlags(cmd, "creds"); err != nil {
+	if err := command.RejectLoginFlags(cmd, "creds"); err != nil {
 		return req, err
 	}
 	return f.volumesRequest(cmd, volumes)
@@ -28,18 +30,18 @@ func (f *checkFlags) requestForAddresses(cmd *cobra.Command, args []string) (req
 func (f *checkFlags) volumesRequest(cmd *cobra.Command, volumes []runner.Location) (req engine.Request, err error) {
 	for _, v := range volumes {
 		if v.IsRemote() && f.natsServer != "" {
-			return req, usagef("--nats-server names a file of this machine: for other hosts, use --server-version")
+			return req, cmderr.Usagef("--nats-server names a file of this machine: for other hosts, use --server-version")
 		}
 	}
 	if len(volumes) > 1 {
 		if f.servers != 0 && f.servers != len(volumes) {
-			return req, usagef("--servers %d needs a volume for each server, and not %d", f.servers, len(volumes))
+			return req, cmderr.Usagef("--servers %d needs a volume for each server, and not %d", f.servers, len(volumes))
 		}
 		f.volumes = len(volumes)
 	}
 	weakest, err := runner.WeakestHost(cmd.Context(), volumes)
 	if cmd.Context().Err() != nil {
-		return req, codeError(exitInterrupted)
+		return req, command.CodeError(command.ExitInterrupted)
 	}
 	if err != nil {
 		return req, err

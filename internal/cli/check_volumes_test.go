@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/ssh"
 )
 
@@ -51,10 +52,10 @@ func TestSSHFlagsThatAreRefused(t *testing.T) {
 		"host:/data --remote-binary check_volumes.go": "must be an unpacked storebench",
 		"user:secret@host:/data":                      "without a password",
 	} {
-		for _, command := range []string{"check", "clean"} {
-			_, err := executeRoot(t, strings.Fields(command+" "+args)...)
-			if exitCode(err) != exitUsage || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
-				t.Errorf("%s %s: got %v, want a usage error with %q", command, args, err, want)
+		for _, name := range []string{"check", "clean"} {
+			_, err := executeRoot(t, strings.Fields(name+" "+args)...)
+			if command.ExitCode(err) != command.ExitUsage || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("%s %s: got %v, want a usage error with %q", name, args, err, want)
 			}
 		}
 	}
@@ -72,7 +73,7 @@ func TestVolumesThatAreRefused(t *testing.T) {
 		slices.Repeat([]string{"a"}, 51),
 	} {
 		_, err := executeRoot(t, append([]string{"check"}, args...)...)
-		if exitCode(err) != exitUsage || strings.Contains(err.Error(), "secret") {
+		if command.ExitCode(err) != command.ExitUsage || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want a usage error without the password", args, err)
 		}
 	}

@@ -8,15 +8,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/running"
+	"storebench/internal/faultfs/simulatecmd"
 	"storebench/internal/sys/volume"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
 // cleanFlags are the flags of clean.
 type cleanFlags struct {
-	login loginFlags
+	login command.LoginFlags
 	ssh   sshFlags
 }
 
@@ -47,20 +50,20 @@ that account. They are recognized by their name, subject and metadata.`,
 		RunE: f.run,
 	}
 	f.ssh.addTo(cmd)
-	f.login.addTo(cmd)
+	f.login.AddTo(cmd)
 	return cmd
 }
 
 func (f *cleanFlags) run(cmd *cobra.Command, args []string) error {
 	if !namesVolumes(cmd.Context(), args) {
-		forCluster, err := f.login.selectsCluster(cmd, args)
+		forCluster, err := f.login.SelectsCluster(cmd, args)
 		switch {
 		case err != nil:
 			return err
 		case forCluster:
 			return f.cleanCluster(cmd)
 		case len(args) == 0:
-			return usagef("missing DIR: pass a directory, HOST:/DIR, nats://HOST or --context")
+			return cmderr.Usagef("missing DIR: pass a directory, HOST:/DIR, nats://HOST or --context")
 		}
 	}
 	const quiet = false
@@ -68,7 +71,7 @@ func (f *cleanFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := rejectLoginFlags(cmd); err != nil {
+	if err := command.RejectLoginFlags(cmd); err != nil {
 		return err
 	}
 	return cleanVolumes(cmd, volumes)
@@ -81,7 +84,7 @@ func cleanVolumes(cmd *cobra.Command, volumes []runner.Location) (err error) {
 	unmounted := false
 	isLocal := func(l runner.Location) bool { return !l.IsRemote() }
 	if slices.ContainsFunc(volumes, isLocal) {
-		unmounted, err = unmountAbandoned(out)
+		unmounted, err = simulatecmd.UnmountAbandoned(out)
 		if err != nil {
 			return err
 		}
@@ -102,7 +105,7 @@ func cleanVolumes(cmd *cobra.Command, volumes []runner.Location) (err error) {
 		},
 	})
 	if err != nil && cmd.Context().Err() != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	return err
 }
@@ -114,7 +117,7 @@ func printCleanResult(out io.Writer, result runner.CleanResult) {
 		name += " of run " + escape.Terminal(result.RunID)
 	}
 	if result.Err != nil {
-		fmt.Fprintf(out, "kept     %s: %s\n", name, errorText(result.Err))
+		fmt.Fprintf(out, "kept     %s: %s\n", name, command.ErrorText(result.Err))
 		return
 	}
 	fmt.Fprintf(out, "removed  %s\n", name)
@@ -127,7 +130,7 @@ func (f *cleanFlags) cleanCluster(cmd *cobra.Command) error {
 	}
 	removed, active, err := running.Clean(cmd.Context(), f.login.Login)
 	if cmd.Context().Err() != nil && err != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	out := cmd.OutOrStdout()
 	for _, name := range removed {

@@ -13,19 +13,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/input"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/report"
 	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
 // collectFlags are the flags of k8s collect.
 type collectFlags struct {
 	dir string // for the result files
-	out outputs
+	out command.Outputs
 }
 
 func newCollect() *cobra.Command {
@@ -48,16 +50,16 @@ logs contain no run, 3 a volume fails, 4 a run is inconclusive or missing.`,
 		RunE: f.run,
 	}
 	cmd.Flags().StringVar(&f.dir, "dir", ".", "save the result files in this existing `DIR`")
-	f.out.addTo(cmd, report.ComparisonFormats)
-	f.out.addQuiet(cmd)
+	f.out.AddTo(cmd, report.ComparisonFormats)
+	f.out.AddQuiet(cmd)
 	return cmd
 }
 
 func (f *collectFlags) run(cmd *cobra.Command, args []string) error {
 	if info, err := os.Stat(f.dir); err != nil || !info.IsDir() {
-		return usagef("--dir %s: no such directory", f.dir)
+		return cmderr.Usagef("--dir %s: no such directory", f.dir)
 	}
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
 	found, err := collectFrom(cmd.Context(), cmd.InOrStdin(), args)
@@ -65,7 +67,7 @@ func (f *collectFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if len(found) == 0 {
-		return usagef("the input contains no run: storebench check -o log writes one, " +
+		return cmderr.Usagef("the input contains no run: storebench check -o log writes one, " +
 			"and kubectl logs needs --tail=-1 with a selector")
 	}
 	return f.saveAndRank(cmd, found)
@@ -96,7 +98,7 @@ func collectFrom(ctx context.Context, stdin io.Reader, paths []string) ([]result
 func runsInLog(name string, log io.Reader) ([]results.LogResult, error) {
 	found, err := results.FromLog(name, log)
 	if errors.Is(err, results.ErrLogTooLarge) {
-		return nil, asUsage(err)
+		return nil, cmderr.AsUsage(err)
 	}
 	return found, err
 }
@@ -110,7 +112,7 @@ func (f *collectFlags) saveAndRank(cmd *cobra.Command, found []results.LogResult
 	if len(groups) == 0 {
 		return errors.Join(errs...)
 	}
-	comparison, err := compare.New(groups, compare.Options{Tool: toolInfo()})
+	comparison, err := compare.New(groups, compare.Options{Tool: command.ToolInfo()})
 	if err != nil {
 		return err
 	}
@@ -123,11 +125,11 @@ func (f *collectFlags) saveAndRank(cmd *cobra.Command, found []results.LogResult
 	}
 	r := comparereport.Of(comparison)
 	r.More = "" // this command has no -v, so a hint names the one that does
-	writeErr := f.out.write(cmd.Context(), cmd.OutOrStdout(), r)
+	writeErr := f.out.Write(cmd.Context(), cmd.OutOrStdout(), r)
 	if err := errors.Join(append(errs, writeErr)...); err != nil {
 		return err
 	}
-	return f.out.exitError(r)
+	return f.out.ExitError(r)
 }
 
 // saveRuns saves the intact runs in f.dir, and returns them and a candidate for each corrupt one. errs has an
@@ -137,7 +139,7 @@ func (f *collectFlags) saveRuns(
 ) (intact []compare.SavedRun, corrupt []compare.Group, errs []error) {
 	for i, result := range found {
 		if result.Err != nil {
-			corrupt = append(corrupt, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: errorText(result.Err)})
+			corrupt = append(corrupt, compare.Group{Name: fmt.Sprint("run ", i+1), Reason: command.ErrorText(result.Err)})
 			errs = append(errs, result.Err)
 			continue
 		}
@@ -183,5 +185,5 @@ func saveInDir(ctx context.Context, dir string, check *results.Check) (string, e
 		name = class + "-" + name
 	}
 	path := filepath.Join(dir, name+".json.zst")
-	return path, saveRun(ctx, path, report.FileOf(check))
+	return path, command.SaveRun(ctx, path, report.FileOf(check))
 }

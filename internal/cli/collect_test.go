@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -22,8 +23,8 @@ func TestCollectMissingJobs(t *testing.T) {
 		{"--storage-class a", 1, nil, 0},
 		{"--storage-class a,b", 2, nil, 0},
 		{"--storage-class a,b -- --label node=n", 2, nil, 0},
-		{"--storage-class a,b,c", 2, []string{"c"}, exitInconclusive},
-		{"--storage-class a,b --node n --zone z", 3, []string{"b z"}, exitInconclusive},
+		{"--storage-class a,b,c", 2, []string{"c"}, command.ExitInconclusive},
+		{"--storage-class a,b --node n --zone z", 3, []string{"b z"}, command.ExitInconclusive},
 	}
 	file := runtest.ReadFile(t, "testdata/runs/pass.json.zst")
 	for _, test := range tests {
@@ -50,8 +51,8 @@ func TestCollectMissingJobs(t *testing.T) {
 				missing = append(missing, c.Name)
 			}
 		}
-		if exitCode(err) != test.code || !slices.Equal(missing, test.missing) {
-			t.Errorf("%s: exit code %d, missing %q; want %d, %q", test.flags, exitCode(err), missing, test.code, test.missing)
+		if command.ExitCode(err) != test.code || !slices.Equal(missing, test.missing) {
+			t.Errorf("%s: exit code %d, missing %q; want %d, %q", test.flags, command.ExitCode(err), missing, test.code, test.missing)
 		}
 	}
 }

@@ -9,11 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/report"
 	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/text"
+	"storebench/internal/text/cmderr"
 )
 
 // compareFlags are the flags of compare.
@@ -21,9 +23,9 @@ type compareFlags struct {
 	by            []string // the labels that identify a volume
 	reference     string
 	maxRegression *float64 // --fail-on-regression as a fraction, or nil
-	out           outputs
+	out           command.Outputs
 
-	finder resultFinder
+	finder command.ResultFinder
 	// ranksPair is set for two checks of different volumes, which have no trend even if they are from a history.
 	ranksPair bool
 }
@@ -72,20 +74,20 @@ Guide: docs/ci.md`,
 		Args:       cobra.MinimumNArgs(1),
 		RunE:       f.run,
 	}
-	f.out.addTo(cmd, report.ComparisonFormats)
+	f.out.AddTo(cmd, report.ComparisonFormats)
 	flags := cmd.Flags()
 	flags.Lookup("json").Usage = "print the comparison as JSON instead of the text report"
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "compare the other volumes with the one named `NAME`")
-	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage)
-	f.out.addVerbosityFlags(cmd)
+	command.AddFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage)
+	f.out.AddVerbosityFlags(cmd)
 	flags.Lookup("verbose").Usage = "also print all latencies, the fixes and the runs"
 	return cmd
 }
 
 func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	files, err := f.findFiles(cmd, args)
-	f.finder.skipped.print(cmd.ErrOrStderr())
+	f.finder.Skipped.Print(cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	runs, unreadable := f.read(cmd.Context(), files.byVolume, newSource)
 	if cmd.Context().Err() != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	return f.compareVolumes(cmd, runs, unreadable)
 }
@@ -111,7 +113,7 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, files comparedFiles) err
 	baseRuns, unreadableBase := f.read(ctx, files.base, compare.NewSavedRun)
 	newRuns, unreadableNew := f.read(ctx, files.new, compare.NewSavedRun)
 	if ctx.Err() != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	if err := joinReadErrors(append(unreadableBase, unreadableNew...)); err != nil {
 		return err
@@ -119,7 +121,7 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, files comparedFiles) err
 	runs := slices.Concat(baseRuns, newRuns)
 	checks, benchmarks := splitBenchmarks(runs)
 	if checks != nil && benchmarks != nil {
-		return usagef("%s is a benchmark and %s is a check: compare benchmarks with benchmarks, or checks with checks",
+		return cmderr.Usagef("%s is a benchmark and %s is a check: compare benchmarks with benchmarks, or checks with checks",
 			benchmarks[0].File, checks[0].File)
 	}
 	// Two volumes have no before and after, so they are ranked.
@@ -135,7 +137,7 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, files comparedFiles) err
 	groups := compare.Sides(baseRuns, newRuns)
 	for _, side := range groups {
 		if err := side.CheckOneBuild(); err != nil {
-			return asUsage(err)
+			return cmderr.AsUsage(err)
 		}
 	}
 	base := groups[0]
@@ -150,7 +152,7 @@ func (f *compareFlags) compareSides(cmd *cobra.Command, files comparedFiles) err
 }
 
 // compareVolumes compares the checks among runs, or the benchmarks if there is no check.
-func (f *compareFlags) compareVolumes(cmd *cobra.Command, runs []compare.SavedRun, unreadable []unreadableFile) error {
+func (f *compareFlags) compareVolumes(cmd *cobra.Command, runs []compare.SavedRun, unreadable []command.UnreadableFile) error {
 	// The order of the arguments must not decide a tie.
 	slices.SortStableFunc(runs, func(a, b compare.SavedRun) int { return strings.Compare(a.File, b.File) })
 	checks, benchmarks := splitBenchmarks(runs)
@@ -166,7 +168,7 @@ func (f *compareFlags) compareVolumes(cmd *cobra.Command, runs []compare.SavedRu
 
 // compareBenchmarks compares the volumes of benchmarks, or the runs if all are of one volume. As in a ranking, an
 // unreadable file is named in the report, and is an error.
-func (f *compareFlags) compareBenchmarks(cmd *cobra.Command, runs []compare.SavedRun, unreadable []unreadableFile) error {
+func (f *compareFlags) compareBenchmarks(cmd *cobra.Command, runs []compare.SavedRun, unreadable []command.UnreadableFile) error {
 	groups, grouping := compare.ByVolume(runs, f.by)
 	if len(groups) == 1 {
 		groups = groups[0].ByRun()
@@ -175,14 +177,14 @@ func (f *compareFlags) compareBenchmarks(cmd *cobra.Command, runs []compare.Save
 	warnings := comparereport.GroupingWarnings(grouping)
 	if len(groups) < 2 {
 		message := strings.Join(append(warnings, "expected at least two benchmarks"), "\n")
-		return errors.Join(usagef("%s", message), joinReadErrors(unreadable))
+		return errors.Join(cmderr.Usagef("%s", message), joinReadErrors(unreadable))
 	}
 	for _, file := range unreadable {
-		warnings = append(warnings, file.path+" was left out: "+file.reason())
+		warnings = append(warnings, file.Path+" was left out: "+file.Reason())
 	}
 	err := f.writeBenchmarks(cmd, groups, f.reference, warnings)
 	if err == nil && len(unreadable) > 0 {
-		return codeError(exitTool)
+		return command.CodeError(command.ExitTool)
 	}
 	return err
 }
@@ -192,24 +194,24 @@ func (f *compareFlags) writeBenchmarks(
 	cmd *cobra.Command, groups []compare.Group, reference string, warnings []string,
 ) error {
 	if f.maxRegression != nil {
-		return usagef("--fail-on-regression needs checks, because a benchmark has no verdict")
+		return cmderr.Usagef("--fail-on-regression needs checks, because a benchmark has no verdict")
 	}
-	comparison, err := compare.NewBenchmarks(groups, compare.Options{Tool: toolInfo(), Reference: reference})
+	comparison, err := compare.NewBenchmarks(groups, compare.Options{Tool: command.ToolInfo(), Reference: reference})
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	comparison.Warnings = warnings
-	f.out.formats = report.BenchComparisonFormats
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	f.out.Formats = report.BenchComparisonFormats
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfBenchmarks(comparison))
+	return f.out.Write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfBenchmarks(comparison))
 }
 
 // compareChecks shows the trend of a history or of a single volume, and otherwise ranks the volumes. In a ranking, an
 // unreadable file is listed as a candidate without a result.
 func (f *compareFlags) compareChecks(
-	cmd *cobra.Command, runs []compare.SavedRun, unreadable []unreadableFile, warnings []string,
+	cmd *cobra.Command, runs []compare.SavedRun, unreadable []command.UnreadableFile, warnings []string,
 ) error {
 	if slices.ContainsFunc(runs, func(s compare.SavedRun) bool { return f.selectsTrend(cmd, s.Run.Whole()) }) {
 		return f.writeTrend(cmd, runs, unreadable)
@@ -221,10 +223,10 @@ func (f *compareFlags) compareChecks(
 	warnings = append(warnings, comparereport.GroupingWarnings(grouping)...)
 	if len(groups) < 2 {
 		message := strings.Join(append(warnings, tooFewVolumesMessage(runs)), "\n")
-		return errors.Join(usagef("%s", message), joinReadErrors(unreadable))
+		return errors.Join(cmderr.Usagef("%s", message), joinReadErrors(unreadable))
 	}
 	for _, file := range unreadable {
-		groups = append(groups, compare.Group{Name: file.path, Reason: file.reason()})
+		groups = append(groups, compare.Group{Name: file.Path, Reason: file.Reason()})
 	}
 	comparison, err := f.newComparison(groups, compare.Options{Reference: f.reference, Gated: f.maxRegression != nil})
 	if err != nil {
@@ -232,9 +234,9 @@ func (f *compareFlags) compareChecks(
 	}
 	comparison.Warnings = warnings
 	err = f.writeComparison(cmd, comparison)
-	onlyVerdict := err == nil || errors.Is(err, codeError(exitInconclusive))
+	onlyVerdict := err == nil || errors.Is(err, command.CodeError(command.ExitInconclusive))
 	if len(unreadable) > 0 && onlyVerdict {
-		return codeError(exitTool) // no message is needed, because the report names each file
+		return command.CodeError(command.ExitTool) // no message is needed, because the report names each file
 	}
 	return err
 }
@@ -251,34 +253,34 @@ func (f *compareFlags) selectsTrend(cmd *cobra.Command, run *results.Check) bool
 
 // writeTrend writes the trend of runs to every output. An unreadable file is only a warning, because a history keeps
 // the files of earlier versions.
-func (f *compareFlags) writeTrend(cmd *cobra.Command, runs []compare.SavedRun, unreadable []unreadableFile) error {
-	f.out.formats = report.TrendFormats
-	if err := f.out.prepare(cmd.Context()); err != nil {
+func (f *compareFlags) writeTrend(cmd *cobra.Command, runs []compare.SavedRun, unreadable []command.UnreadableFile) error {
+	f.out.Formats = report.TrendFormats
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
 	var names []string
 	for _, file := range unreadable {
-		names = append(names, file.path)
+		names = append(names, file.Path)
 	}
-	trend := compare.NewTrend(runs, toolInfo())
+	trend := compare.NewTrend(runs, command.ToolInfo())
 	trend.Unreadable = names
-	return f.out.write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfTrend(trend))
+	return f.out.Write(cmd.Context(), cmd.OutOrStdout(), comparereport.OfTrend(trend))
 }
 
 // newComparison is compare.New with the options that the flags add to o.
 func (f *compareFlags) newComparison(groups []compare.Group, o compare.Options) (*compare.Comparison, error) {
-	o.Tool = toolInfo()
+	o.Tool = command.ToolInfo()
 	o.Threshold = f.maxRegression
 	comparison, err := compare.New(groups, o)
-	return comparison, asUsage(err)
+	return comparison, cmderr.AsUsage(err)
 }
 
-// writeComparison writes c to every output, and returns the command's error; see finalError.
+// writeComparison writes c to every output, and returns the command's error; see FinalError.
 func (f *compareFlags) writeComparison(cmd *cobra.Command, c *compare.Comparison) error {
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.conclude(cmd, comparereport.Of(c))
+	return f.out.Conclude(cmd, comparereport.Of(c))
 }
 
 // comparedFiles has the paths of the result files to compare. Either byVolume is set, or base and new are.
@@ -300,11 +302,11 @@ func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFil
 		baseArgs, newArgs := args[:dash], args[dash:]
 		switch {
 		case slices.ContainsFunc(newArgs, isFlag):
-			return comparedFiles{}, usagef("every argument after -- is a run: put flags before it")
+			return comparedFiles{}, cmderr.Usagef("every argument after -- is a run: put flags before it")
 		case len(baseArgs) == 0 || len(newArgs) == 0:
-			return comparedFiles{}, usagef("expected runs on both sides of --")
+			return comparedFiles{}, cmderr.Usagef("expected runs on both sides of --")
 		case wantsRanking:
-			return comparedFiles{}, usagef("--by and --reference cannot be used with BASE... -- NEW...: remove them or the --")
+			return comparedFiles{}, cmderr.Usagef("--by and --reference cannot be used with BASE... -- NEW...: remove them or the --")
 		}
 		return f.findSides(baseArgs, newArgs)
 	}
@@ -312,9 +314,9 @@ func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFil
 	isPair := len(args) == 2 && !wantsRanking
 	needsBase := f.maxRegression != nil && f.reference == ""
 	if needsBase && !isPair {
-		return comparedFiles{}, usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
+		return comparedFiles{}, cmderr.Usagef("--fail-on-regression needs a base: use BASE... -- NEW..., or --reference")
 	}
-	paths, err := f.finder.findRuns(args)
+	paths, err := f.finder.FindRuns(args)
 	if err != nil {
 		return comparedFiles{}, err
 	}
@@ -331,11 +333,11 @@ func (f *compareFlags) findFiles(cmd *cobra.Command, args []string) (comparedFil
 
 // findSides expands the arguments of the two sides of a comparison.
 func (f *compareFlags) findSides(baseArgs, newArgs []string) (files comparedFiles, err error) {
-	files.base, err = f.finder.findRuns(baseArgs)
+	files.base, err = f.finder.FindRuns(baseArgs)
 	if err != nil {
 		return files, err
 	}
-	files.new, err = f.finder.findRuns(newArgs)
+	files.new, err = f.finder.FindRuns(newArgs)
 	return files, err
 }
 
@@ -345,9 +347,9 @@ func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 // overwrite them. JSON without a run is not registered: it may be the output of an earlier comparison.
 func (f *compareFlags) read(
 	ctx context.Context, paths []string, newCheckSource func(run *results.Check, path string) compare.SavedRun,
-) (sources []compare.SavedRun, unreadable []unreadableFile) {
+) (sources []compare.SavedRun, unreadable []command.UnreadableFile) {
 	open := func(path string) (*os.File, error) {
-		if slices.Contains(f.out.flags.Args(), path) {
+		if slices.Contains(f.out.Flags.Args(), path) {
 			return os.Open(path)
 		}
 		return text.OpenRegular(path)
@@ -356,16 +358,16 @@ func (f *compareFlags) read(
 		if file.Bench != nil {
 			return compare.NewSavedBench(file.Bench, path)
 		}
-		return newCheckSource(checkOf(file), path)
+		return newCheckSource(command.CheckOf(file), path)
 	}
-	sources, unreadable = readResults(ctx, open, paths, sourceOf)
+	sources, unreadable = command.ReadResults(ctx, open, paths, sourceOf)
 	for _, file := range unreadable {
-		if !errors.Is(file.err, results.ErrNoRun) {
-			f.out.inputs = append(f.out.inputs, file.path)
+		if !errors.Is(file.Err, results.ErrNoRun) {
+			f.out.Inputs = append(f.out.Inputs, file.Path)
 		}
 	}
 	for _, s := range sources {
-		f.out.inputs = append(f.out.inputs, s.File)
+		f.out.Inputs = append(f.out.Inputs, s.File)
 	}
 	return sources, unreadable
 }
@@ -381,16 +383,11 @@ func splitBenchmarks(runs []compare.SavedRun) (checks, benchmarks []compare.Save
 	return checks, benchmarks
 }
 
-// reason returns the error of the file without its path.
-func (file unreadableFile) reason() string {
-	return strings.TrimPrefix(errorText(file.err), file.path+": ")
-}
-
 // joinReadErrors returns the errors of all files as one, or nil if there are no files.
-func joinReadErrors(files []unreadableFile) error {
+func joinReadErrors(files []command.UnreadableFile) error {
 	var joined error
 	for _, file := range files {
-		joined = errors.Join(joined, file.err)
+		joined = errors.Join(joined, file.Err)
 	}
 	return joined
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -27,7 +28,7 @@ func TestSideWithSeveralBuildsIsRefused(t *testing.T) {
 		}
 		for _, args := range [][]string{{"compare", stock, "--", stock, fork}, {"compare", stock, fork, "--", stock}} {
 			_, err := executeRoot(t, args...)
-			if exitCode(err) != exitUsage || !strings.Contains(err.Error(), "only one build") {
+			if command.ExitCode(err) != command.ExitUsage || !strings.Contains(err.Error(), "only one build") {
 				t.Errorf("%q: got %v, want a usage error", args, err)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/results"
 	"storebench/internal/testutil/runtest"
 )
@@ -16,12 +17,12 @@ func TestRankingExitCode(t *testing.T) {
 		a, b string
 		want int
 	}{
-		{filepath.Join(corpus, "tmpfs"), "testdata/runs/fail", exitFail},
-		{filepath.Join(corpus, "tmpfs"), "testdata/runs/incomplete", exitInconclusive},
-		{"testdata/runs/pass", "testdata/runs/fail", exitPass},
+		{filepath.Join(corpus, "tmpfs"), "testdata/runs/fail", command.ExitFail},
+		{filepath.Join(corpus, "tmpfs"), "testdata/runs/incomplete", command.ExitInconclusive},
+		{"testdata/runs/pass", "testdata/runs/fail", command.ExitPass},
 	}
 	for _, test := range tests {
-		if _, err := executeRoot(t, "compare", "--by", "class", test.a+".json.zst", test.b+".json.zst"); exitCode(err) != test.want {
+		if _, err := executeRoot(t, "compare", "--by", "class", test.a+".json.zst", test.b+".json.zst"); command.ExitCode(err) != test.want {
 			t.Errorf("%s and %s: %v, want exit code %d", test.a, test.b, err, test.want)
 		}
 	}
@@ -36,11 +37,11 @@ func TestComparePlanWithFault(t *testing.T) {
 		file.Plan.Check.ID = "faulty"
 		file.Plan.Incidents = []results.Incident{{Kind: kind, Step: "workload", At: file.Plan.Ended}}
 		faulty := filepath.Join(t.TempDir(), "plan.json")
-		if err := saveRun(t.Context(), faulty, file); err != nil {
+		if err := command.SaveRun(t.Context(), faulty, file); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := executeRoot(t, "compare", "--fail-on-regression", "20%", healthy, faulty); exitCode(err) != exitFail {
-			t.Errorf("%s: %v, want exit code %d", kind, err, exitFail)
+		if _, err := executeRoot(t, "compare", "--fail-on-regression", "20%", healthy, faulty); command.ExitCode(err) != command.ExitFail {
+			t.Errorf("%s: %v, want exit code %d", kind, err, command.ExitFail)
 		}
 	}
 }
@@ -51,7 +52,7 @@ func savedBench(t *testing.T, dir string) string {
 	bench := runtest.Bench([]results.Settings{{Concurrency: 1}},
 		func(results.Settings) []float64 { return []float64{100} })
 	path := filepath.Join(dir, "bench.json")
-	if err := saveRun(t.Context(), path, results.File{Bench: bench}); err != nil {
+	if err := command.SaveRun(t.Context(), path, results.File{Bench: bench}); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -65,7 +66,7 @@ func TestCompareBenchmarks(t *testing.T) {
 		bench.ID = id
 		bench.Labels = map[string]string{"class": class}
 		path := filepath.Join(dir, id+".json")
-		if err := saveRun(t.Context(), path, results.File{Bench: bench}); err != nil {
+		if err := command.SaveRun(t.Context(), path, results.File{Bench: bench}); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -79,25 +80,25 @@ func TestCompareBenchmarks(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{dir}, exitPass, "gp3 (1 run) and io2 (1 run), in 1 row"},
-		{[]string{io2, gp3}, exitPass, "gp3 (1 run) and io2 (1 run), in 1 row"},
-		{[]string{dir, elsewhere, "-v"}, exitPass, "Only nfs measured 1 row of block write (concurrency 8)"},
-		{[]string{gp3, gp3Again}, exitPass, gp3Again + " (1 run)"},
-		{[]string{gp3, gp3Again, "--", io2}, exitPass, "base (2 runs) and new (1 run)"},
-		{[]string{dir, "--reference", "io2", "--json"}, exitPass, `"other": "io2"`},
-		{[]string{dir, "compare_test.go"}, exitTool, "compare_test.go was left out"},
-		{[]string{gp3}, exitUsage, "at least two benchmarks"},
-		{[]string{gp3, unmatched}, exitUsage, "no operation with equal settings"},
-		{[]string{dir, "--reference", "gp2"}, exitUsage, "expected one of: gp3, io2"},
-		{[]string{gp3, io2, "--fail-on-regression", "20%"}, exitUsage, "a benchmark has no verdict"},
-		{[]string{dir, "-o", "junit"}, exitUsage, "junit"},
+		{[]string{dir}, command.ExitPass, "gp3 (1 run) and io2 (1 run), in 1 row"},
+		{[]string{io2, gp3}, command.ExitPass, "gp3 (1 run) and io2 (1 run), in 1 row"},
+		{[]string{dir, elsewhere, "-v"}, command.ExitPass, "Only nfs measured 1 row of block write (concurrency 8)"},
+		{[]string{gp3, gp3Again}, command.ExitPass, gp3Again + " (1 run)"},
+		{[]string{gp3, gp3Again, "--", io2}, command.ExitPass, "base (2 runs) and new (1 run)"},
+		{[]string{dir, "--reference", "io2", "--json"}, command.ExitPass, `"other": "io2"`},
+		{[]string{dir, "compare_test.go"}, command.ExitTool, "compare_test.go was left out"},
+		{[]string{gp3}, command.ExitUsage, "at least two benchmarks"},
+		{[]string{gp3, unmatched}, command.ExitUsage, "no operation with equal settings"},
+		{[]string{dir, "--reference", "gp2"}, command.ExitUsage, "expected one of: gp3, io2"},
+		{[]string{gp3, io2, "--fail-on-regression", "20%"}, command.ExitUsage, "a benchmark has no verdict"},
+		{[]string{dir, "-o", "junit"}, command.ExitUsage, "junit"},
 	} {
 		out, err := executeRoot(t, append([]string{"compare"}, test.args...)...)
 		if err != nil {
-			out += errorText(err)
+			out += command.ErrorText(err)
 		}
-		if exitCode(err) != test.code || !strings.Contains(strings.Join(strings.Fields(out), " "), test.want) {
-			t.Errorf("%q: exit code %d, want %d and %q:\n%s", test.args, exitCode(err), test.code, test.want, out)
+		if command.ExitCode(err) != test.code || !strings.Contains(strings.Join(strings.Fields(out), " "), test.want) {
+			t.Errorf("%q: exit code %d, want %d and %q:\n%s", test.args, command.ExitCode(err), test.code, test.want, out)
 		}
 	}
 }
@@ -127,7 +128,7 @@ func TestCompareBenchmark(t *testing.T) {
 		{"compare", "--fail-on-regression", "20%", pass, "--", warn, bench},
 	} {
 		_, err := executeRoot(t, args...)
-		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), "benchmark") {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), "benchmark") {
 			t.Errorf("%q: got %v, want a usage error that names the benchmark", args, err)
 		}
 	}

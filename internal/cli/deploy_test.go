@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"storebench/internal/command"
 )
 
 // TestHelmValues checks that the init container's arguments are valid, and that it exits 0 on a
@@ -60,8 +62,8 @@ func TestHelmValues(t *testing.T) {
 func TestFlagAndValueInOneArgument(t *testing.T) {
 	for _, flag := range []string{"--rate", "--password"} {
 		_, err := executeRoot(t, "check", flag+" "+canary, t.TempDir())
-		text := errorText(err)
-		if exitCode(err) != exitUsage || !strings.Contains(text, flag+"=VALUE") || strings.Contains(text, canary) {
+		text := command.ErrorText(err)
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(text, flag+"=VALUE") || strings.Contains(text, canary) {
 			t.Errorf("error %v, want a usage error that suggests %s=VALUE and omits the value", err, flag)
 		}
 	}
@@ -71,7 +73,7 @@ func TestFlagAndValueInOneArgument(t *testing.T) {
 func TestDocumentedMemory(t *testing.T) {
 	const tooLittle = `{spec: {containers: [{name: storebench, resources: {limits: {memory: 64Mi}}}]}}`
 	_, err := manifests(t, "--storage-class", "gp3", "--overrides", tooLittle)
-	need := regexp.MustCompile(`at least (\d+)Mi`).FindStringSubmatch(errorText(err))
+	need := regexp.MustCompile(`at least (\d+)Mi`).FindStringSubmatch(command.ErrorText(err))
 	if need == nil {
 		t.Fatalf("error %v, want the memory that is needed", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/discover"
 	"storebench/internal/nats/config"
 	"storebench/internal/nats/natsfs"
@@ -34,7 +35,7 @@ func (f *workloadFlags) discover(cmd *cobra.Command, w *workload.Workload) (disc
 	if len(w.Streams) > 1 {
 		reason := fmt.Sprintf("describes a single group of streams, and %s has %d that differ. %s",
 			f.from.Name(), len(w.Streams), f.profileAdvice(cmd, found))
-		if err := failIfGiven(cmd, reason, singleGroupFlagNames()...); err != nil {
+		if err := command.FailIfGiven(cmd, reason, singleGroupFlagNames()...); err != nil {
 			return found, discover.Derived{}, err
 		}
 	}
@@ -111,7 +112,7 @@ func (f *workloadFlags) checkComplete(
 	if lacksRate && len(d.Streams) > 1 {
 		text += "\nEach stream can also have its own rate. " + f.profileAdvice(cmd, found)
 	}
-	return usagef("%s", text)
+	return cmderr.Usagef("%s", text)
 }
 
 // profileAdvice returns the command that writes the discovered workload as a profile. It repeats the server flags that
@@ -211,7 +212,7 @@ func rejectExtraSources(cmd *cobra.Command, args []string) error {
 		args = args[1:]
 	}
 	if cmd.Flags().Changed("workload-from") && slices.ContainsFunc(args, discover.HasDocumentExtension) {
-		return usagef("--workload-from takes one source: repeat it for each file, or give their directory")
+		return cmderr.Usagef("--workload-from takes one source: repeat it for each file, or give their directory")
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles/workload"
 )
 
@@ -255,7 +256,7 @@ func TestDefinitionFiles(t *testing.T) {
 			args = append(args, arg)
 		}
 		text, err := executeRoot(t, args...)
-		return strings.Join(strings.Fields(text+errorText(err)), " "), err
+		return strings.Join(strings.Fields(text+command.ErrorText(err)), " "), err
 	}
 	for _, tt := range []struct {
 		line   string
@@ -265,91 +266,91 @@ func TestDefinitionFiles(t *testing.T) {
 	}{
 		{
 			"--workload-from new-unlimited.json --rate 1250 --size 16KiB" + server,
-			"--streams 1 --consumers 2 --rate 1250 --size 16KiB", exitPass, []string{"The size is unknown"},
+			"--streams 1 --consumers 2 --rate 1250 --size 16KiB", command.ExitPass, []string{"The size is unknown"},
 		},
 		{
 			"--workload-from staging-stream.json --rate 10k --size 1KiB" + server,
-			"--streams 1 --consumers 2 --rate 10k --stream-config max_age=7d", exitPass, []string{"8,882 GiB"},
+			"--streams 1 --consumers 2 --rate 10k --stream-config max_age=7d", command.ExitPass, []string{"8,882 GiB"},
 		},
 		{
 			"--workload-from nack.yaml --rate 100" + server,
-			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=7d,max_bytes=50GiB", exitPass,
+			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=7d,max_bytes=50GiB", command.ExitPass,
 			[]string{"73 GiB", "(R3), 1 consumer", "Assumes Messages of 1 KiB in ORDERS; set --size."},
 		},
 		{
 			"--workload-from stream-definition.json --rate 100" + server,
-			"--streams 1 --consumers 0 --rate 100 --stream-config max_bytes=50GiB", exitPass,
+			"--streams 1 --consumers 0 --rate 100 --stream-config max_bytes=50GiB", command.ExitPass,
 			[]string{"No consumers on ORDERS, although they decide the IOPS"},
 		},
 		{
 			"--workload-from stream-definition.json --workload-from consumer-requests.json --rate 100" + server,
-			"--streams 1 --consumers 40 --fanout 40 --rate 100 --stream-config max_bytes=50GiB", exitPass, nil,
+			"--streams 1 --consumers 40 --fanout 40 --rate 100 --stream-config max_bytes=50GiB", command.ExitPass, nil,
 		},
 		{
 			"--workload-from stream-definition.json --workload-from consumer-definition.json --rate 100" + server,
-			"--streams 1 --consumers 1 --rate 100 --stream-config max_bytes=50GiB", exitPass, nil,
+			"--streams 1 --consumers 1 --rate 100 --stream-config max_bytes=50GiB", command.ExitPass, nil,
 		},
 		{
 			"--workload-from kv-definition.json --rate 100 --size 8KiB --keys 200000 --memory-limit 1GiB" + server,
 			"--kind kv --streams 1 --replicas 1 --consumers 0 --rate 100 --size 8KiB --keys 200000 --memory-limit 1GiB " +
-				"--stream-config max_bytes=2GiB", exitPass, []string{"No gets from KV_carts"},
+				"--stream-config max_bytes=2GiB", command.ExitPass, []string{"No gets from KV_carts"},
 		},
 		{
 			"--workload-from kv-definition.json --rate 100" + server,
-			"--kind kv --streams 1 --replicas 1 --consumers 0 --rate 100 --stream-config max_bytes=2GiB", exitPass,
+			"--kind kv --streams 1 --replicas 1 --consumers 0 --rate 100 --stream-config max_bytes=2GiB", command.ExitPass,
 			[]string{"10,000 keys; set their number with --keys"},
 		},
 		{
 			"--workload-from pending.yaml --rate 100" + server,
-			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=24h", exitPass, []string{"That consumers ack within 1 s"},
+			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=24h", command.ExitPass, []string{"That consumers ack within 1 s"},
 		},
 		{
 			"--workload-from pending-in-memory.yaml --rate 100" + server,
-			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=24h --consumer-config mem_storage=true", exitPass, nil,
+			"--streams 1 --consumers 1 --rate 100 --stream-config max_age=24h --consumer-config mem_storage=true", command.ExitPass, nil,
 		},
 		{
 			"--workload-from mqtt-consumer.json --rate 10" + server,
-			"--kind interest --streams 1 --replicas 1 --consumers 1 --rate 10", exitPass, nil,
+			"--kind interest --streams 1 --replicas 1 --consumers 1 --rate 10", command.ExitPass, nil,
 		},
 		{
-			"--workload-from two-streams.yaml --rate 100" + server, "", exitPass,
+			"--workload-from two-streams.yaml --rate 100" + server, "", command.ExitPass,
 			[]string{"EVENTS: 50 msg/s", "REINDEX: 50 msg/s", "The same rate for EVENTS, REINDEX;"},
 		},
 		{
 			"--workload-from upper-case-extension --rate 100" + server,
-			"--streams 2 --consumers 2 --rate 100 --stream-config max_age=7d", exitPass, nil,
+			"--streams 2 --consumers 2 --rate 100 --stream-config max_age=7d", command.ExitPass, nil,
 		},
-		{"--workload-from non-latin-streams.json --rate 100" + server, "", exitPass, []string{"For ЗАЯВКИ"}},
-		{"--workload-from jsz-same-account-name.json --cipher none", "", exitPass, []string{"435 GiB"}},
-		{"--workload-from jsz-distinct-account-names.json --cipher none", "", exitPass, []string{"435 GiB"}},
-		{"--workload-from stream-list-incomplete.json" + server, "", exitUsage, []string{"did not respond: BIG1, BIG2"}},
-		{"--workload-from nack-days.yaml --rate 100" + server, "", exitUsage, []string{"spec.maxAge", "168h"}},
-		{"--workload-from streams.tf", "", exitUsage, []string{"Terraform", "--workload-from nats://HOST", "--stream-config"}},
-		{"--workload-from kv-definition.json", "", exitUsage, []string{"--rate MSG/S", "--sync", "--cipher", "--size"}},
-		{"--workload-from stream-definition.json", "", exitUsage, []string{"--rate MSG/S", "set --consumers"}},
-		{"--kind kv --stream-config max_bytes=2GiB", "", exitPass, []string{"10,000 keys; set their number with --keys"}},
-		{"--kind workqueue --stream-config max_age=7d,max_msgs_per_subject=1", "", exitPass, []string{"10,000 subjects, whose"}},
-		{"--workload-from nack.yaml kv-definition.json", "", exitUsage, []string{"repeat it for each file"}},
-		{"--profile nack.yaml", "", exitUsage, []string{"pass them to --workload-from"}},
-		{"--workload-from consumer-definition.json", "", exitUsage, []string{"consumer billing: its stream is missing"}},
-		{"--workload-from nack-spec.json", "", exitUsage, []string{"nack-spec.json: stream ORDERS: maxAge is a key of NACK"}},
-		{"--workload-from values.yaml", "", exitUsage, []string{"helm template CHART -f testdata/definitions/values.yaml"}},
-		{"--nats-config values.yaml", "", exitUsage, []string{"helm template nats nats/nats -f VALUES"}},
+		{"--workload-from non-latin-streams.json --rate 100" + server, "", command.ExitPass, []string{"For ЗАЯВКИ"}},
+		{"--workload-from jsz-same-account-name.json --cipher none", "", command.ExitPass, []string{"435 GiB"}},
+		{"--workload-from jsz-distinct-account-names.json --cipher none", "", command.ExitPass, []string{"435 GiB"}},
+		{"--workload-from stream-list-incomplete.json" + server, "", command.ExitUsage, []string{"did not respond: BIG1, BIG2"}},
+		{"--workload-from nack-days.yaml --rate 100" + server, "", command.ExitUsage, []string{"spec.maxAge", "168h"}},
+		{"--workload-from streams.tf", "", command.ExitUsage, []string{"Terraform", "--workload-from nats://HOST", "--stream-config"}},
+		{"--workload-from kv-definition.json", "", command.ExitUsage, []string{"--rate MSG/S", "--sync", "--cipher", "--size"}},
+		{"--workload-from stream-definition.json", "", command.ExitUsage, []string{"--rate MSG/S", "set --consumers"}},
+		{"--kind kv --stream-config max_bytes=2GiB", "", command.ExitPass, []string{"10,000 keys; set their number with --keys"}},
+		{"--kind workqueue --stream-config max_age=7d,max_msgs_per_subject=1", "", command.ExitPass, []string{"10,000 subjects, whose"}},
+		{"--workload-from nack.yaml kv-definition.json", "", command.ExitUsage, []string{"repeat it for each file"}},
+		{"--profile nack.yaml", "", command.ExitUsage, []string{"pass them to --workload-from"}},
+		{"--workload-from consumer-definition.json", "", command.ExitUsage, []string{"consumer billing: its stream is missing"}},
+		{"--workload-from nack-spec.json", "", command.ExitUsage, []string{"nack-spec.json: stream ORDERS: maxAge is a key of NACK"}},
+		{"--workload-from values.yaml", "", command.ExitUsage, []string{"helm template CHART -f testdata/definitions/values.yaml"}},
+		{"--nats-config values.yaml", "", command.ExitUsage, []string{"helm template nats nats/nats -f VALUES"}},
 		{
-			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB", "", exitFail,
+			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB", "", command.ExitFail,
 			[]string{"Raise max_file of account APP from 20.0 GiB to at least 30GiB"},
 		},
-		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", exitPass, []string{"hold the stream. Risks"}},
-		{"--nats-config store-dir-variable.conf", "--sync always", exitPass, nil},
-		{"--profile five-servers.yaml", "", exitPass, []string{"on each server that holds all 62 streams"}},
-		{"--profile five-servers.yaml --rate 4k", "", exitPass, []string{"r3: 2,900 msg/s", "r1: 1,000 msg/s", "kv: 100 msg/s"}},
+		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", command.ExitPass, []string{"hold the stream. Risks"}},
+		{"--nats-config store-dir-variable.conf", "--sync always", command.ExitPass, nil},
+		{"--profile five-servers.yaml", "", command.ExitPass, []string{"on each server that holds all 62 streams"}},
+		{"--profile five-servers.yaml --rate 4k", "", command.ExitPass, []string{"r3: 2,900 msg/s", "r1: 1,000 msg/s", "kv: 100 msg/s"}},
 		// The first stream stays below its limit per subject. The second reaches it, and its requirements name the fix.
-		{"--profile unreached-limit.yaml", "", exitPass, []string{"1 stream (R1)"}},
-		{"--profile device-history.yaml", "", exitPass, []string{"write their keys in turn, set working_set"}},
+		{"--profile unreached-limit.yaml", "", command.ExitPass, []string{"1 stream (R1)"}},
+		{"--profile device-history.yaml", "", command.ExitPass, []string{"write their keys in turn, set working_set"}},
 	} {
 		got, err := recommendation(tt.line)
-		if exitCode(err) != tt.code {
-			t.Errorf("%s: exit code %d, want %d: %s", tt.line, exitCode(err), tt.code, got)
+		if command.ExitCode(err) != tt.code {
+			t.Errorf("%s: exit code %d, want %d: %s", tt.line, command.ExitCode(err), tt.code, got)
 		}
 		if tt.sameAs != "" {
 			byFlags, _ := recommendation(tt.sameAs)

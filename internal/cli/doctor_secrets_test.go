@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"storebench/internal/command"
 )
 
 // canary is a secret that must appear in no output.
@@ -74,9 +76,9 @@ func TestDoctorRedactsSecrets(t *testing.T) {
 PASSWORD=%[1]s
 `, canary))
 	address := fmt.Sprintf("http://me:%s@%s/?token=%[1]s", canary, s.Monitor)
-	for _, format := range pageFormats {
+	for _, format := range command.PageFormats {
 		out, err := runDoctor(t, address, log, "-v", "-o", format) // the exit code is the diagnosis
-		out += errorText(err)
+		out += command.ErrorText(err)
 		if !strings.Contains(out, "alpha") || strings.Contains(out, canary) {
 			t.Errorf("%s contains a secret, or does not mention alpha:\n%s", format, out)
 		}

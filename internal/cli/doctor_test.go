@@ -22,7 +22,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/command"
 	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/doctor/doctorcmd"
 )
 
 const (
@@ -61,13 +63,13 @@ func (c doctorCase) run(t *testing.T) {
 			t.Errorf("%s: the headline or the steps are too long:\n%s", c.name, out)
 		}
 	}
-	all := strings.ReplaceAll(out, `\u003e`, ">") + errorText(err)
+	all := strings.ReplaceAll(out, `\u003e`, ">") + command.ErrorText(err)
 	answer := strings.TrimSuffix(string(r.Storage)+"/"+string(r.Kind), "/")
 	if strings.Contains(all, canary) {
 		t.Errorf("%s: the output contains %q:\n%s", c.name, canary, all)
 	}
-	if exitCode(err) != c.code || answer != c.answer || !strings.Contains(all, c.text) {
-		t.Errorf("%s: exit code %d and %q, want %d, %q and %q:\n%s", c.name, exitCode(err), answer, c.code, c.answer, c.text, all)
+	if command.ExitCode(err) != c.code || answer != c.answer || !strings.Contains(all, c.text) {
+		t.Errorf("%s: exit code %d and %q, want %d, %q and %q:\n%s", c.name, command.ExitCode(err), answer, c.code, c.answer, c.text, all)
 	}
 }
 
@@ -95,40 +97,40 @@ func TestDoctorFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []doctorCase{
-		{"a log", []string{ready}, exitPass, "none", `"severity": "clear"`},
-		{"gzip", []string{file("n0.log", gzipped)}, exitFail, "yes/slow", "too slow on n0"},
-		{"zstd", []string{file("n0.log", zstded)}, exitFail, "yes/slow", "too slow on n0"},
-		{"truncated gzip", []string{file("n0.log", gzipped[:20])}, exitTool, "", "n0.log"},
-		{"a log and a truncated one", []string{ready, file("n0.log", gzipped[:20])}, exitInconclusive, "unknown", "n0.log"},
-		{"a log with binary and huge lines", []string{file("n0.log", "\x00\xff\n"+strings.Repeat("y", 2<<20)+"\n"+slowLine)}, exitFail, "yes/slow", ""},
-		{"a log and another file", []string{ready, file("notes.txt", strings.Repeat("x\n", 20))}, exitInconclusive, "unknown", "notes.txt"},
-		{"a log and an empty one", []string{ready, file("c.log", "")}, exitInconclusive, "unknown", "c.log"},
-		{"a log that was just rotated", []string{rotated, current}, exitPass, "none", `"severity": "clear"`},
-		{"no line in the time range", []string{ready, "--since", "2030-01-01"}, exitInconclusive, "unknown", ""},
-		{"empty", []string{file("x", "")}, exitUsage, "", "no nats-server log line"},
-		{"NUL bytes", []string{file("x", strings.Repeat("\x00", 5000))}, exitUsage, "", "no nats-server log line"},
-		{"one huge line", []string{file("x", strings.Repeat("x", 3<<20))}, exitUsage, "", "no nats-server log line"},
-		{"another program's log", []string{file("x", "password="+canary+"\n")}, exitUsage, "", "no nats-server log line"},
-		{"an executable", []string{file("x", "\x7fELF\x00"+slowLine)}, exitUsage, "", "executable"},
-		{"a directory of logs", []string{filepath.Dir(ready)}, exitUsage, "", "*.log"},
-		{"a directory of logs in upper case", []string{filepath.Dir(file("NATS.LOG", slowLine))}, exitUsage, "", "*.[lL][oO][gG]*"},
-		{"a log in upper case", []string{file("N0.LOG.1", slowLine)}, exitFail, "yes/slow", "too slow on N0 "},
-		{"a log after NUL bytes", []string{file("n0.log", strings.Repeat("\x00", 1<<17)+"\n"+slowLine)}, exitFail, "yes/slow", ""},
-		{"a heap profile over the limit", []string{file("big.pb", strings.Repeat("\x0a\x02\x08\x00", 3<<20))}, exitUsage, "", "big.pb is not a text file, and not a nats-server heap profile: it is larger than 8 MiB"},
-		{"a missing file", []string{"missing.log"}, exitUsage, "", "missing.log"},
-		{"an empty argument", []string{""}, exitUsage, "", "empty"},
+		{"a log", []string{ready}, command.ExitPass, "none", `"severity": "clear"`},
+		{"gzip", []string{file("n0.log", gzipped)}, command.ExitFail, "yes/slow", "too slow on n0"},
+		{"zstd", []string{file("n0.log", zstded)}, command.ExitFail, "yes/slow", "too slow on n0"},
+		{"truncated gzip", []string{file("n0.log", gzipped[:20])}, command.ExitTool, "", "n0.log"},
+		{"a log and a truncated one", []string{ready, file("n0.log", gzipped[:20])}, command.ExitInconclusive, "unknown", "n0.log"},
+		{"a log with binary and huge lines", []string{file("n0.log", "\x00\xff\n"+strings.Repeat("y", 2<<20)+"\n"+slowLine)}, command.ExitFail, "yes/slow", ""},
+		{"a log and another file", []string{ready, file("notes.txt", strings.Repeat("x\n", 20))}, command.ExitInconclusive, "unknown", "notes.txt"},
+		{"a log and an empty one", []string{ready, file("c.log", "")}, command.ExitInconclusive, "unknown", "c.log"},
+		{"a log that was just rotated", []string{rotated, current}, command.ExitPass, "none", `"severity": "clear"`},
+		{"no line in the time range", []string{ready, "--since", "2030-01-01"}, command.ExitInconclusive, "unknown", ""},
+		{"empty", []string{file("x", "")}, command.ExitUsage, "", "no nats-server log line"},
+		{"NUL bytes", []string{file("x", strings.Repeat("\x00", 5000))}, command.ExitUsage, "", "no nats-server log line"},
+		{"one huge line", []string{file("x", strings.Repeat("x", 3<<20))}, command.ExitUsage, "", "no nats-server log line"},
+		{"another program's log", []string{file("x", "password="+canary+"\n")}, command.ExitUsage, "", "no nats-server log line"},
+		{"an executable", []string{file("x", "\x7fELF\x00"+slowLine)}, command.ExitUsage, "", "executable"},
+		{"a directory of logs", []string{filepath.Dir(ready)}, command.ExitUsage, "", "*.log"},
+		{"a directory of logs in upper case", []string{filepath.Dir(file("NATS.LOG", slowLine))}, command.ExitUsage, "", "*.[lL][oO][gG]*"},
+		{"a log in upper case", []string{file("N0.LOG.1", slowLine)}, command.ExitFail, "yes/slow", "too slow on N0 "},
+		{"a log after NUL bytes", []string{file("n0.log", strings.Repeat("\x00", 1<<17)+"\n"+slowLine)}, command.ExitFail, "yes/slow", ""},
+		{"a heap profile over the limit", []string{file("big.pb", strings.Repeat("\x0a\x02\x08\x00", 3<<20))}, command.ExitUsage, "", "big.pb is not a text file, and not a nats-server heap profile: it is larger than 8 MiB"},
+		{"a missing file", []string{"missing.log"}, command.ExitUsage, "", "missing.log"},
+		{"an empty argument", []string{""}, command.ExitUsage, "", "empty"},
 
-		{"a peer's disk hung", []string{recordedLogs + "hang-long-2/nats-1.log.gz"}, exitInconclusive, "unknown", "Add the log of nats-0"},
-		{"a small heap", []string{recordedHeap}, exitPass, "none", "on receiver-2.15.3."},
-		{"a heap profile of a large process", []string{recordedHeap, "--rss", "3GB", "-v"}, exitPass, "likely/catchup-memory", `"resident": 3000000000`},
-		{"--rss without a unit", []string{recordedHeap, "--rss", "77"}, exitUsage, "", "77GiB"},
-		{"--rss without a profile", []string{ready, "--rss", "1GB"}, exitUsage, "", "heap profile"},
+		{"a peer's disk hung", []string{recordedLogs + "hang-long-2/nats-1.log.gz"}, command.ExitInconclusive, "unknown", "Add the log of nats-0"},
+		{"a small heap", []string{recordedHeap}, command.ExitPass, "none", "on receiver-2.15.3."},
+		{"a heap profile of a large process", []string{recordedHeap, "--rss", "3GB", "-v"}, command.ExitPass, "likely/catchup-memory", `"resident": 3000000000`},
+		{"--rss without a unit", []string{recordedHeap, "--rss", "77"}, command.ExitUsage, "", "77GiB"},
+		{"--rss without a profile", []string{ready, "--rss", "1GB"}, command.ExitUsage, "", "heap profile"},
 
-		{"no source", nil, exitUsage, "", "specify a log"},
-		{"a nats.conf", []string{file("nats.conf", "jetstream { key: "+canary+" }")}, exitUsage, "", "no nats-server log line"},
+		{"no source", nil, command.ExitUsage, "", "specify a log"},
+		{"a nats.conf", []string{file("nats.conf", "jetstream { key: "+canary+" }")}, command.ExitUsage, "", "no nats-server log line"},
 
-		{"a bad time", []string{ready, "--since", "yesterday"}, exitUsage, "", "2h"},
-		{"an empty time range", []string{ready, "--since", "1h", "--until", "2h"}, exitUsage, "", "before --since"},
+		{"a bad time", []string{ready, "--since", "yesterday"}, command.ExitUsage, "", "2h"},
+		{"an empty time range", []string{ready, "--since", "1h", "--until", "2h"}, command.ExitUsage, "", "before --since"},
 	} {
 		c.run(t)
 	}
@@ -148,12 +150,12 @@ func TestDoctorDecodesLogs(t *testing.T) {
 		"UTF-16":            string(utf16),
 		"compressed UTF-16": compressed(t, string(utf16), func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }),
 	} {
-		if got, err := runDoctor(t, "--json", tempFile(t, "n.log", log)); got != want || exitCode(err) != exitFail {
+		if got, err := runDoctor(t, "--json", tempFile(t, "n.log", log)); got != want || command.ExitCode(err) != command.ExitFail {
 			t.Errorf("%s: got %v and\n%s\nwant\n%s", name, err, got, want)
 		}
 	}
 	mixed := tempFile(t, "n.log", readyLine+string(utf16))
-	doctorCase{"UTF-16 after UTF-8", []string{mixed}, exitInconclusive, "unknown", "UTF-16"}.run(t)
+	doctorCase{"UTF-16 after UTF-8", []string{mixed}, command.ExitInconclusive, "unknown", "UTF-16"}.run(t)
 }
 
 // serve returns the URL of an HTTP server that runs until the test ends.
@@ -183,21 +185,21 @@ func TestDoctorAddresses(t *testing.T) {
 		return tempFile(t, "alpha.log", "[7] 2020/06/14 02:00:00.000000 "+message+"\n")
 	}
 	for _, c := range []doctorCase{
-		{"healthy", []string{s.Monitor}, exitPass, "none", "No sign of a storage problem on alpha."},
-		{"a temporary store", []string{startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir())).Monitor}, exitPass, "yes/not-persistent", "/jetstream NEW_DIR/"},
-		{"an endpoint", []string{s.Monitor + "/varz"}, exitPass, "none", clear},
-		{"the same server twice", []string{s.Monitor, strings.Replace(s.Monitor, "127.0.0.1", "localhost", 1)}, exitPass, "none", clear},
-		{"a closed port", []string{closed}, exitTool, "", closed},
-		{"one of two ports closed", []string{s.Monitor, closed}, exitInconclusive, "unknown", "Could not examine http://" + closed},
-		{"a login is required", []string{unauthorized}, exitTool, "", "USER:PASSWORD@HOST"},
-		{"the client port", []string{s.Client}, exitTool, "", "clients"},
-		{"a client URL", []string{withPassword("nats://" + s.Client)}, exitUsage, "", "for clients"},
-		{"a web page", []string{webPage, s.Monitor}, exitInconclusive, "unknown", webPage},
-		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap", "--rss", "3GB"}, exitPass, "likely/catchup-memory", ""},
-		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, exitUsage, "", "heap profile"},
-		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, exitPass, "yes/slow", "Earlier: "},
-		{"a slow request long ago", []string{s.Monitor, oldLog(`[WRN] Internal subscription on "$JS.API.INFO" took too long: 9m0s`)}, exitPass, "none", "Earlier: "},
-		{"a stream deleted long ago", []string{s.Monitor, oldLog("[WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup")}, exitFail, "likely/damaged", "SHOP > ORDERS"},
+		{"healthy", []string{s.Monitor}, command.ExitPass, "none", "No sign of a storage problem on alpha."},
+		{"a temporary store", []string{startServer(t, fmt.Sprintf("jetstream { store_dir: %q }", t.TempDir())).Monitor}, command.ExitPass, "yes/not-persistent", "/jetstream NEW_DIR/"},
+		{"an endpoint", []string{s.Monitor + "/varz"}, command.ExitPass, "none", clear},
+		{"the same server twice", []string{s.Monitor, strings.Replace(s.Monitor, "127.0.0.1", "localhost", 1)}, command.ExitPass, "none", clear},
+		{"a closed port", []string{closed}, command.ExitTool, "", closed},
+		{"one of two ports closed", []string{s.Monitor, closed}, command.ExitInconclusive, "unknown", "Could not examine http://" + closed},
+		{"a login is required", []string{unauthorized}, command.ExitTool, "", "USER:PASSWORD@HOST"},
+		{"the client port", []string{s.Client}, command.ExitTool, "", "clients"},
+		{"a client URL", []string{withPassword("nats://" + s.Client)}, command.ExitUsage, "", "for clients"},
+		{"a web page", []string{webPage, s.Monitor}, command.ExitInconclusive, "unknown", webPage},
+		{"a profiling port", []string{withPassword(profiler) + "/debug/pprof/heap", "--rss", "3GB"}, command.ExitPass, "likely/catchup-memory", ""},
+		{"not a profiling port", []string{withPassword(webPage) + "/debug/pprof/heap"}, command.ExitUsage, "", "heap profile"},
+		{"a slow disk long ago", []string{s.Monitor, oldLog("[WRN] Filestore [S] WriteFullState took 1m6.1s (73 bytes)")}, command.ExitPass, "yes/slow", "Earlier: "},
+		{"a slow request long ago", []string{s.Monitor, oldLog(`[WRN] Internal subscription on "$JS.API.INFO" took too long: 9m0s`)}, command.ExitPass, "none", "Earlier: "},
+		{"a stream deleted long ago", []string{s.Monitor, oldLog("[WRN] Detected orphaned stream 'SHOP > ORDERS', will cleanup")}, command.ExitFail, "likely/damaged", "SHOP > ORDERS"},
 	} {
 		c.run(t)
 	}
@@ -232,9 +234,9 @@ func TestDoctorBlockedEndpoint(t *testing.T) {
 				http.NotFound(w, r)
 			}
 		})
-		c := doctorCase{fmt.Sprint(tt), []string{url}, exitInconclusive, "unknown", tt.path}
+		c := doctorCase{fmt.Sprint(tt), []string{url}, command.ExitInconclusive, "unknown", tt.path}
 		if tt.path == "" {
-			c.code, c.answer = exitPass, "none"
+			c.code, c.answer = command.ExitPass, "none"
 		}
 		c.run(t)
 	}
@@ -263,7 +265,7 @@ func TestDoctorDamagedStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := startServer(t, config).Monitor
-	doctorCase{"monitoring", []string{address}, exitFail, "unknown", "'$G > ORDERS' could not be recovered"}.run(t)
+	doctorCase{"monitoring", []string{address}, command.ExitFail, "unknown", "'$G > ORDERS' could not be recovered"}.run(t)
 }
 
 func TestDoctorInterruptedOnOpenPipe(t *testing.T) {
@@ -277,7 +279,7 @@ func TestDoctorInterruptedOnOpenPipe(t *testing.T) {
 	root := newRoot()
 	root.SetArgs([]string{"doctor", "-"})
 	root.SetIn(stdin)
-	if err := root.ExecuteContext(ctx); exitCode(err) != exitInterrupted {
+	if err := root.ExecuteContext(ctx); command.ExitCode(err) != command.ExitInterrupted {
 		t.Errorf("got %v, want an interruption", err)
 	}
 }
@@ -288,7 +290,7 @@ func TestParseTime(t *testing.T) {
 		"2h": "2026-11-22T10:00:00Z", "2026-11-22 06:30": "2026-11-22T06:30:00Z", "2026-11-22T07:30:00+01:00": "2026-11-22T06:30:00Z",
 		"2d": "2026-11-20T12:00:00Z", "yesterday": "", "-2h": "", "25:00": "", "1.500s": "",
 	} {
-		got, err := parseTime("--since", value, now)
+		got, err := doctorcmd.ParseTime("--since", value, now)
 		if (err != nil) != (want == "") || err == nil && got.UTC().Format(time.RFC3339) != want {
 			t.Errorf("%s: got %v, %v, want %q", value, got, err, want)
 		}

@@ -11,7 +11,9 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"storebench/internal/command"
 	"storebench/internal/powercut"
+	"storebench/internal/powercut/powercutcmd"
 	"storebench/internal/report"
 	"storebench/internal/results"
 	"storebench/internal/testutil/runtest"
@@ -50,7 +52,7 @@ func TestPowercutLogIsDecoded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := readPowercutLogs(t.Context(), bytes.NewReader(saved), []string{"-"})
+	log, err := powercutcmd.ReadPowercutLogs(t.Context(), bytes.NewReader(saved), []string{"-"})
 	if err != nil || len(log.Tests) != 1 || log.InvalidLines != 0 {
 		t.Errorf("got %+v, %v; want one test and no invalid line", log, err)
 	}
@@ -59,13 +61,13 @@ func TestPowercutLogIsDecoded(t *testing.T) {
 func TestLabelsAreNoWorkflowCommands(t *testing.T) {
 	t.Setenv("GITHUB_ACTIONS", "true")
 	const label = "a\n::add-mask::b ##[add-mask]c"
-	command := regexp.MustCompile(`(?m)^\s*::add-mask|##\[`)
+	line := regexp.MustCompile(`(?m)^\s*::add-mask|##\[`)
 	run := runtest.Read(t, "testdata/runs/pass.json.zst")
 	run.Labels = map[string]string{"class": label}
 	for _, format := range report.CheckFormats {
 		out, err := reportOn(t, results.File{Check: run.Whole()}, "-o", format)
-		if err != nil || command.MatchString(out) {
-			t.Errorf("%s: got %v, and the command %q", format, err, command.FindString(out))
+		if err != nil || line.MatchString(out) {
+			t.Errorf("%s: got %v, and the command %q", format, err, line.FindString(out))
 		}
 		if format != "json" {
 			continue
@@ -94,7 +96,7 @@ func saveAsOtherUser(t *testing.T, dir string, run *results.Run) {
 	t.Helper()
 	const nobody = 65534
 	path := filepath.Join(dir, "other-"+run.ID+".json")
-	if err := saveRun(t.Context(), path, results.File{Check: run.Whole()}); err != nil {
+	if err := command.SaveRun(t.Context(), path, results.File{Check: run.Whole()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chown(path, nobody, nobody); err != nil || os.Geteuid() == nobody {

@@ -10,54 +10,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/command"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/suggest"
 )
-
-// parsedValue is a pflag.Value that passes the text of its flag to set. It keeps the last text, which may
-// name an input file; see outputs.possibleInputs.
-type parsedValue struct {
-	text string
-	set  func(text string) error
-}
-
-func (v *parsedValue) String() string { return v.text }
-func (v *parsedValue) Type() string   { return "value" }
-
-func (v *parsedValue) Set(text string) error {
-	v.text = strings.TrimSpace(text)
-	return v.set(v.text)
-}
-
-// addFlag adds a flag whose parsed text is stored in *value. See flagRow for the notation of usage.
-func addFlag[T any](cmd *cobra.Command, value *T, name string, parse parser[T], usage string) {
-	set := func(text string) (err error) {
-		*value, err = parse(text)
-		return err
-	}
-	cmd.Flags().Var(&parsedValue{set: set}, name, usage)
-}
-
-// addFlagWithDefault is addFlag for a flag that has a value even if it is not given. The help shows that value.
-func addFlagWithDefault[T any](cmd *cobra.Command, value *T, name string, byDefault T, parse parser[T], usage string) {
-	*value = byDefault
-	addFlag(cmd, value, name, parse, fmt.Sprintf("%s (default %v)", usage, byDefault))
-}
-
-// addRepeatedFlag adds a flag that appends to *values each time that it is given.
-func addRepeatedFlag[T any](cmd *cobra.Command, values *[]T, name string, parse parser[T], usage string) {
-	parseAndAppend := func(text string) ([]T, error) {
-		value, err := parse(text)
-		return append(*values, value), err
-	}
-	addFlag(cmd, values, name, parseAndAppend, usage+" (repeatable)")
-}
 
 // leadingZero matches a list item such as the 096 of 4,096, whose comma was meant as a thousands separator.
 var leadingZero = regexp.MustCompile(`^0\d`)
 
 // addListFlag adds a flag of comma-separated items, which are appended to *values each time that it is given.
 // example is a valid list, for error messages.
-func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem parser[T], example, usage string) {
+func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem command.Parser[T], example, usage string) {
 	parseAndAppend := func(text string) ([]T, error) {
 		list := *values
 		for item := range strings.SplitSeq(text, ",") {
@@ -73,7 +36,7 @@ func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem 
 		}
 		return list, nil
 	}
-	addFlag(cmd, values, name, parseAndAppend, usage)
+	command.AddFlag(cmd, values, name, parseAndAppend, usage)
 }
 
 // flagError turns an error of the flag parser into a one-line usage error.
@@ -82,19 +45,19 @@ func flagError(cmd *cobra.Command, err error) error {
 		name, _, hasValue := strings.Cut(unknown.GetSpecifiedName(), " ")
 		if hasValue && cmd.Flags().Lookup(name) != nil {
 			// The message omits the value, which may be a password.
-			return usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
+			return cmderr.Usagef("--%s and its value are in one argument: write --%[1]s=VALUE", name)
 		}
 		hint := suggestFlag(cmd, name)
 		// With one dash, as in -rate, a long name is read as a group of shorthands.
 		if group, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); len(group) > 1 {
 			hint = cmp.Or(suggestFlag(cmd, group), hint)
 		}
-		return usagef("%w%s (see: %s --help)", err, hint, cmd.CommandPath())
+		return cmderr.Usagef("%w%s (see: %s --help)", err, hint, cmd.CommandPath())
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return usagef("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), invalidValueReason(invalid))
+		return cmderr.Usagef("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), invalidValueReason(invalid))
 	}
-	return usagef("%w (see: %s --help)", err, cmd.CommandPath())
+	return cmderr.Usagef("%w (see: %s --help)", err, cmd.CommandPath())
 }
 
 // invalidValueReason returns why a flag's value was rejected. It replaces the error of strconv for a Boolean flag.
@@ -160,17 +123,6 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 		return didYouMean("--" + near)
 	}
 	return ""
-}
-
-// failIfGiven returns the usage error "--NAME reason" for the first of the named flags that was given, or
-// nil.
-func failIfGiven(cmd *cobra.Command, reason string, names ...string) error {
-	for _, name := range names {
-		if cmd.Flags().Changed(name) {
-			return usagef("--%s %s", name, reason)
-		}
-	}
-	return nil
 }
 
 // givenFlags returns the names of the flags on the command line, sorted.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"storebench/internal/command"
 )
 
 func concurrencyList(text string) (values []int, _ error) {
@@ -46,7 +48,7 @@ func TestNumericFlagsUseOurParsers(t *testing.T) {
 }
 
 // printed returns a parser that prints the value of parse.
-func printed[T any](parse parser[T]) parser[string] {
+func printed[T any](parse command.Parser[T]) command.Parser[string] {
 	return func(text string) (string, error) {
 		value, err := parse(text)
 		if err != nil {
@@ -58,19 +60,19 @@ func printed[T any](parse parser[T]) parser[string] {
 
 func TestFlagNotation(t *testing.T) {
 	for _, test := range []struct {
-		parse parser[string]
+		parse command.Parser[string]
 		want  map[string]string // empty for an error
 	}{
 		{printed(messageRate), map[string]string{
 			"5k": "5000", "1.5M": "1.5e+06", "10,000": "10000", "10_000": "10000", "5000/s": "5000", "5k msg/s": "5000", "0.5": "0.5",
 			"1,5": "", "0": "", "-1": "", "5G": "", "5m": "", "NaN": "",
 		}},
-		{printed(byteSize), map[string]string{
+		{printed(command.ByteSize), map[string]string{
 			"512": "512B", "1kb": "1KB", "1K": "1KB", "2KiB": "2KiB", "1 MiB": "1MiB", "9GB": "9GB", "24Gi": "24GiB", "1,024": "1KiB",
 			"0": "", "2km": "", "200Gb": "", "1Mib": "", "1.5": "", "": "",
 		}},
-		{printed(storageSize), map[string]string{"500B": "500B", "1k": "1KB", "1000000": "1MB", "500": "", "999,999": ""}},
-		{printed(parseDuration), map[string]string{"90": "1m30s", "1.5": "1.5s", "5m": "5m0s", "5 min": "5m0s", "200ms": "200ms", "soon": "", "inf": "", "": ""}},
+		{printed(command.StorageSize), map[string]string{"500B": "500B", "1k": "1KB", "1000000": "1MB", "500": "", "999,999": ""}},
+		{printed(command.ParseDuration), map[string]string{"90": "1m30s", "1.5": "1.5s", "5m": "5m0s", "5 min": "5m0s", "200ms": "200ms", "soon": "", "inf": "", "": ""}},
 		{printed(concurrencyList), map[string]string{"1,8,64": "[1 8 64]", "8, 128": "[8 128]", "1k": "[1000]", "1,024": "", "1,": "", "1.5": ""}},
 		{printed(semaphoreSize), map[string]string{"4096": "4096", "2.12.4": "", "3": "", "9000": ""}},
 	} {
@@ -161,13 +163,13 @@ func TestBadInput(t *testing.T) {
 			args := strings.Fields(line)
 			out, err := executeRoot(t, append(args, dir)...)
 			flag, _, _ := strings.Cut(args[1], "=")
-			text := errorText(err)
+			text := command.ErrorText(err)
 			if flag == "--threshold" { // one that no step measures has the same error in a profile
 				flag = "threshold"
 			}
 			explained := strings.Contains(text, flag) && strings.Contains(text, want)
-			if exitCode(err) != exitUsage || strings.Contains(text, "\n") || !explained {
-				t.Errorf("exit code %d, %q; want 2 and one line with %s and %q", exitCode(err), text, flag, want)
+			if command.ExitCode(err) != command.ExitUsage || strings.Contains(text, "\n") || !explained {
+				t.Errorf("exit code %d, %q; want 2 and one line with %s and %q", command.ExitCode(err), text, flag, want)
 			}
 			if entries, _ := os.ReadDir(dir); len(entries) > 0 || out != "" {
 				t.Errorf("wrote %v and %q", entries, out)
@@ -191,7 +193,7 @@ func TestUnknownFlagHints(t *testing.T) {
 		"check --zebra":         "--zebra (see:",
 	} {
 		_, err := executeRoot(t, strings.Fields(args)...)
-		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)
 		}
 	}
@@ -207,7 +209,7 @@ func TestHintsForGuessedFlags(t *testing.T) {
 		"--storage-class": "k8s check --storage-class",
 	} {
 		_, err := executeRoot(t, "check", flag)
-		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), want) {
 			t.Errorf("%s: %v, want a hint with %s", flag, err, want)
 		}
 	}

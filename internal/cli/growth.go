@@ -5,8 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
@@ -23,15 +25,15 @@ type growthFlags struct {
 }
 
 func (f *growthFlags) addTo(cmd *cobra.Command) {
-	addFlag(cmd, &f.perMonth, "growth", monthlyGrowth, "monthly growth of the rates in `PERCENT`, such as 8%")
-	addFlag(cmd, &f.months, "months", wholeNumber(1, capacity.Horizon), "plan for `N` months of --growth (default 12)")
+	command.AddFlag(cmd, &f.perMonth, "growth", monthlyGrowth, "monthly growth of the rates in `PERCENT`, such as 8%")
+	command.AddFlag(cmd, &f.months, "months", wholeNumber(1, capacity.Horizon), "plan for `N` months of --growth (default 12)")
 }
 
 // monthlyGrowth parses a percentage, and returns a fraction.
 func monthlyGrowth(text string) (float64, error) {
 	fraction, err := units.ParsePercentage(text)
 	if err != nil || fraction < 0 || fraction > 1 {
-		return 0, expected(err, "a percentage from 0% to 100%, such as 8%")
+		return 0, command.Expected(err, "a percentage from 0% to 100%, such as 8%")
 	}
 	return fraction, nil
 }
@@ -39,14 +41,14 @@ func monthlyGrowth(text string) (float64, error) {
 // growth returns what the flags describe, or a usage error.
 func (f *growthFlags) growth(cmd *cobra.Command) (results.Growth, error) {
 	if !cmd.Flags().Changed("growth") {
-		return results.Growth{}, failIfGiven(cmd, "needs --growth", "months")
+		return results.Growth{}, command.FailIfGiven(cmd, "needs --growth", "months")
 	}
 	if f.perMonth == 0 {
 		return results.Growth{}, nil
 	}
 	g := results.Growth{PerMonth: f.perMonth, Months: cmp.Or(f.months, defaultMonths)}
 	if g.Factor() > maxGrowthFactor {
-		return g, usagef("--growth is per month, and would raise the load more than %s times in %d months: "+
+		return g, cmderr.Usagef("--growth is per month, and would raise the load more than %s times in %d months: "+
 			"lower --growth or --months", units.Comma(maxGrowthFactor), g.Months)
 	}
 	return g, nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results/capacity"
 )
@@ -63,8 +64,8 @@ func TestGivenVolumeRunsOut(t *testing.T) {
 		t.Errorf("runs out %+v, want %+v", got, want)
 	}
 	_, err := executeRoot(t, strings.Fields("plan --requirements "+flags+"gp3")...)
-	if code := exitCode(err); code != exitFail {
-		t.Errorf("a volume with too few IOPS today exits %d, want %d", code, exitFail)
+	if code := command.ExitCode(err); code != command.ExitFail {
+		t.Errorf("a volume with too few IOPS today exits %d, want %d", code, command.ExitFail)
 	}
 }
 
@@ -85,7 +86,7 @@ func TestGrowthAndServersAreRefused(t *testing.T) {
 		"plan --requirements --servers 5 --streams 100001": "up to 100,000 streams",
 	} {
 		_, err := executeRoot(t, strings.Fields(args)...)
-		if exitCode(err) != exitUsage || !strings.Contains(err.Error(), want) {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", args, err, want)
 		}
 	}

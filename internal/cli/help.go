@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"storebench/internal/command"
 )
 
 // helpWidth is the maximum length of a line of help.
@@ -38,7 +40,7 @@ const runSection = "Run"
 // helpSections are the help sections of the commands that have --help-all.
 var helpSections = []helpSection{
 	{"Workload", slices.Concat([]string{"profile"}, groupFlagNames(), []string{"servers", "growth", "months", "workload-from"})},
-	{"Connection", loginFlagNames()},
+	{"Connection", command.LoginFlagNames()},
 	{"Server", []string{
 		"nats-config", "server-version", "sync", "cipher", "io-semaphore", "memory-limit", "gomemlimit", "nats-server",
 	}},

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,12 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/worker"
 	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/text"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
@@ -30,9 +31,9 @@ const regressionUsage = "fail if a metric is over `PCT` worse\n than its baselin
 	"fsync p50, write IOPS, write throughput or read throughput"
 
 func (f *historyFlags) addTo(cmd *cobra.Command) {
-	addFlag(cmd, &f.dir, "history", nonEmpty,
+	command.AddFlag(cmd, &f.dir, "history", nonEmpty,
 		"keep runs in `DIR`, and fail on a regression\n compared with the earlier runs of the same volume")
-	addFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage+"; needs --history")
+	command.AddFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage+"; needs --history")
 }
 
 // load returns the history, or nil without --history. It creates the directory, and returns a usage error if no run
@@ -40,18 +41,18 @@ func (f *historyFlags) addTo(cmd *cobra.Command) {
 func (f *historyFlags) load(ctx context.Context) (*compare.History, error) {
 	if f.dir == "" {
 		if f.maxRegression != nil {
-			return nil, usagef("--fail-on-regression requires --history")
+			return nil, cmderr.Usagef("--fail-on-regression requires --history")
 		}
 		return nil, nil
 	}
 	content, err := historyTask.Call(ctx, f.dir, f.dir, worker.Timeouts{Idle: worker.StallTimeout})
 	switch {
 	case ctx.Err() != nil:
-		return nil, codeError(exitInterrupted)
+		return nil, command.CodeError(command.ExitInterrupted)
 	case err != nil:
-		return nil, usagef("--history: %w", err)
+		return nil, cmderr.Usagef("--history: %w", err)
 	}
-	content.Skipped.print(os.Stderr)
+	content.Skipped.Print(os.Stderr)
 	history := compare.NewHistory(content.Entries)
 	history.Threshold = f.maxRegression
 	history.Unreadable = content.Unreadable
@@ -62,7 +63,7 @@ func (f *historyFlags) load(ctx context.Context) (*compare.History, error) {
 type historyContent struct {
 	Entries    []compare.Entry
 	Unreadable []string // file names
-	Skipped    skippedFiles
+	Skipped    command.SkippedFiles
 }
 
 var historyTask = worker.Define("read-history", sendHistory)
@@ -74,19 +75,19 @@ func sendHistory(ctx context.Context, dir string, out worker.Out[historyContent]
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	if _, err := checkWritable(filepath.Join(dir, "RUN.json.zst")); err != nil {
+	if _, err := command.CheckWritable(filepath.Join(dir, "RUN.json.zst")); err != nil {
 		return err
 	}
-	var finder resultFinder
-	paths, _, err := finder.list(dir)
+	var finder command.ResultFinder
+	paths, _, err := finder.List(dir)
 	if err != nil {
 		return err
 	}
-	entries, unreadable := readResults(ctx, text.OpenRegular, paths, historyEntries)
-	content := historyContent{Skipped: finder.skipped}
+	entries, unreadable := command.ReadResults(ctx, text.OpenRegular, paths, historyEntries)
+	content := historyContent{Skipped: finder.Skipped}
 	content.addEntries(slices.Concat(entries...))
 	for _, file := range unreadable {
-		content.Unreadable = append(content.Unreadable, filepath.Base(file.path))
+		content.Unreadable = append(content.Unreadable, filepath.Base(file.Path))
 	}
 	out.Send(content)
 	return nil
@@ -97,13 +98,13 @@ func historyEntries(file results.File, path string) []compare.Entry {
 	if file.Bench != nil {
 		return nil
 	}
-	return []compare.Entry{compare.NewEntry(checkOf(file), path)}
+	return []compare.Entry{compare.NewEntry(command.CheckOf(file), path)}
 }
 
 // addEntries adds the runs of a history, except for other users' copies of this user's runs. Otherwise the worst copy
 // of a run would count, whoever wrote it.
 func (c *historyContent) addEntries(entries []compare.Entry) {
-	isOwn := func(e compare.Entry) bool { return isOwnedBy(e.File, os.Geteuid()) }
+	isOwn := func(e compare.Entry) bool { return command.IsOwnedBy(e.File, os.Geteuid()) }
 	ownIDs := map[string]bool{}
 	for _, e := range entries {
 		if isOwn(e) {
@@ -117,12 +118,6 @@ func (c *historyContent) addEntries(entries []compare.Entry) {
 			c.Entries = append(c.Entries, e)
 		}
 	}
-}
-
-// holdsRun reports whether a file of a history is a run, even a damaged one, rather than other JSON such as a summary.
-func holdsRun(ctx context.Context, path string) bool {
-	_, err := readResultWith(ctx, text.OpenRegular, path)
-	return !errors.Is(err, results.ErrNoRun)
 }
 
 // gatedCheck is a check that is compared with a history, and added to it.
@@ -155,7 +150,7 @@ func (c *gatedCheck) run(ctx context.Context) (*results.Check, error) {
 	case err != nil && ctx.Err() != nil:
 		return nil, err
 	case err != nil:
-		c.runner.Observe(runner.Progress{Note: "cannot measure once more: " + errorText(err)})
+		c.runner.Observe(runner.Progress{Note: "cannot measure once more: " + command.ErrorText(err)})
 		return first, nil
 	}
 	c.history.Apply(second, first)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -93,7 +94,7 @@ func TestHistoryLeavesOutOtherFiles(t *testing.T) {
 	savedBench(t, flags.dir)
 	for name, text := range map[string]string{
 		"empty.json.zst": "", "old.json": `{"schema": 1, "tool": {"name": "storebench"}}`, "README.md": "text",
-		tempPrefix + "killed": "{",
+		command.TempPrefix + "killed": "{",
 	} {
 		if err := os.WriteFile(filepath.Join(flags.dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -118,15 +119,15 @@ func TestCompareTwoRuns(t *testing.T) {
 		flags []string
 		want  int
 	}{
-		{0.75, nil, exitPass},
-		{0.75, []string{"--fail-on-regression", "20%"}, exitFail},
-		{slowdown, nil, exitFail},
-		{slowdown, []string{"--fail-on-regression", "60%"}, exitPass},
+		{0.75, nil, command.ExitPass},
+		{0.75, []string{"--fail-on-regression", "20%"}, command.ExitFail},
+		{slowdown, nil, command.ExitFail},
+		{slowdown, []string{"--fail-on-regression", "60%"}, command.ExitPass},
 	} {
 		dir := t.TempDir()
 		saveNights(t, dir, 1, test.speed)
-		files, _ := new(resultFinder).findRuns([]string{dir})
-		if out, err := executeRoot(t, slices.Concat([]string{"compare"}, files, test.flags)...); exitCode(err) != test.want {
+		files, _ := new(command.ResultFinder).FindRuns([]string{dir})
+		if out, err := executeRoot(t, slices.Concat([]string{"compare"}, files, test.flags)...); command.ExitCode(err) != test.want {
 			t.Errorf("%+v: %v\n%s", test, err, out)
 		}
 	}
@@ -141,7 +142,7 @@ func BenchmarkTrend(b *testing.B) {
 	for day := range 365 {
 		file.Recording().ID = fmt.Sprint(day)
 		file.Recording().Started = file.Recording().Started.AddDate(0, 0, 1)
-		if err := saveRun(b.Context(), filepath.Join(dir, file.Recording().ID+".json.zst"), file); err != nil {
+		if err := command.SaveRun(b.Context(), filepath.Join(dir, file.Recording().ID+".json.zst"), file); err != nil {
 			b.Fatal(err)
 		}
 	}

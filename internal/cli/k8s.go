@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/engine/input"
 	"storebench/internal/engine/runner"
@@ -19,10 +20,11 @@ import (
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/profiles"
 	"storebench/internal/text"
+	"storebench/internal/text/cmderr"
 )
 
 func newK8s() *cobra.Command {
-	return newParent("k8s", "Check Kubernetes storage classes", newK8sCheck(), newManifests(), newCollect())
+	return command.NewParent("k8s", "Check Kubernetes storage classes", newK8sCheck(), newManifests(), newCollect())
 }
 
 // manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
@@ -59,19 +61,19 @@ Guide: docs/ci.md#kubernetes-storage-classes`,
 	}
 	cmd.SetFlagErrorFunc(jobFlagError)
 	f.addTo(cmd)
-	addFlagWithDefault(cmd, &f.Deadline, "deadline", 15*time.Minute, parseDuration,
+	command.AddFlagWithDefault(cmd, &f.Deadline, "deadline", 15*time.Minute, command.ParseDuration,
 		"maximum `TIME` of a job, including the wait for its volume; the default grows for a longer check")
 	return cmd
 }
 
 func (f *manifestsFlags) run(cmd *cobra.Command, args []string) error {
 	if hasArgsBeforeDash(cmd, args) {
-		return usagef("unexpected argument %q: flags of storebench check go after --", args[0])
+		return cmderr.Usagef("unexpected argument %q: flags of storebench check go after --", args[0])
 	}
 	f.Args = args
 	f.TTL = manifestTTL
 	if slices.Contains(f.Classes, allClasses) {
-		return usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), " +
+		return cmderr.Usagef("--storage-class all needs a cluster: name the classes (kubectl get storageclass), " +
 			"or use storebench k8s check")
 	}
 	if err := f.load(cmd); err != nil {
@@ -107,7 +109,7 @@ func jobFlagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
 		if slices.Contains(podFlags, name) {
-			return usagef("--%s is a flag of storebench check: put it at the end, after --", name)
+			return cmderr.Usagef("--%s is a flag of storebench check: put it at the end, after --", name)
 		}
 	}
 	return flagError(cmd, err)
@@ -140,7 +142,7 @@ func (f *jobFlags) addTo(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.Nodes, "node", nil, "check each class on each node in this `LIST`")
 	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
 	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile, or a profile file")
-	addFlag(cmd, &f.overrides, "overrides", nonEmpty,
+	command.AddFlag(cmd, &f.overrides, "overrides", nonEmpty,
 		"merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; "+
 			"the container is named "+manifest.Container)
 }
@@ -151,9 +153,9 @@ func (f *jobFlags) load(cmd *cobra.Command) (err error) {
 	emptyZones := cmd.Flags().Changed("zone") && len(f.Zones) == 0
 	switch {
 	case f.Image == "":
-		return usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
+		return cmderr.Usagef("--image is missing: pass a storebench image that the nodes can pull; make image builds one")
 	case emptyNodes || emptyZones:
-		return usagef("--node or --zone is empty: pass at least one, or omit the flag")
+		return cmderr.Usagef("--node or --zone is empty: pass at least one, or omit the flag")
 	case f.overrides == "":
 		return nil
 	}
@@ -173,13 +175,13 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 	defer file.Close()
 	data, err := text.ReadAll(file, manifest.MaxOverridesSize)
 	if errors.Is(err, text.TooLargeError{Limit: manifest.MaxOverridesSize}) {
-		return nil, usagef("--overrides %s: %w", value, err)
+		return nil, cmderr.Usagef("--overrides %s: %w", value, err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := manifest.CheckOverrides(data); err != nil { // here, the error can name the file
-		return nil, usagef("--overrides %s: %w", value, err)
+		return nil, cmderr.Usagef("--overrides %s: %w", value, err)
 	}
 	return data, nil
 }
@@ -202,11 +204,11 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	cmd := flags.command()
 	cmd.SetContext(parent.Context())
 	if err := cmd.ParseFlags(f.Args); err != nil {
-		return usagef("after --: %w", flagError(cmd, err))
+		return cmderr.Usagef("after --: %w", flagError(cmd, err))
 	}
 	if cmd.Flags().NArg() > 0 {
 		// The message omits the argument, which may be a URL with a password.
-		return usagef("after --: unexpected argument; the pod checks its own volume")
+		return cmderr.Usagef("after --: unexpected argument; the pod checks its own volume")
 	}
 	for _, name := range givenFlags(cmd) {
 		if !slices.Contains(podFlags, name) && !slices.Contains(alsoAccepted, name) {
@@ -215,7 +217,7 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	}
 	for key := range flags.labels {
 		if f.setsLabel(key) {
-			return usagef("after --: the label %q is set by storebench", key)
+			return cmderr.Usagef("after --: the label %q is set by storebench", key)
 		}
 	}
 
@@ -227,11 +229,11 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	const forCluster = false // a pod checks its own volume
 	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, forCluster)
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	f.check, err = engine.Prepare(req)
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	if req.Profile.Workload.Server.MemoryAssumed {
 		fmt.Fprintln(parent.ErrOrStderr(), "warning: gets and KV puts are checked with the memory of the test pod; "+
@@ -278,12 +280,12 @@ func unsupportedFlagError(parent *cobra.Command, name string) error {
 		[]string{"profile", "output", "json", "fail-on", "history", "fail-on-regression"}, name)
 	switch {
 	case hasSameMeaningInParent && parent.Flags().Lookup(name) != nil:
-		return usagef("--%s is not supported after --: put it before", name)
+		return cmderr.Usagef("--%s is not supported after --: put it before", name)
 	case name == "workload-from":
-		return usagef("--workload-from is not supported after --: " +
+		return cmderr.Usagef("--workload-from is not supported after --: " +
 			"save the workload with storebench profiles show, and pass that file to --profile")
 	}
-	return usagef("--%s is not supported after --", name)
+	return cmderr.Usagef("--%s is not supported after --", name)
 }
 
 // findVolumeTypes sets f.VolumeTypes, unless the user gave a type, and returns a note on each. classes are those of the
@@ -306,15 +308,15 @@ func (f *jobFlags) findVolumeTypes(classes []k8s.StorageClass) (notes []string) 
 func (f *jobFlags) jobs() ([]manifest.Job, error) {
 	for _, class := range f.Classes {
 		if err := checkSameVendor(f.VolumeTypes[class], f.check.Run.GivenInstanceType); err != nil {
-			return nil, usagef("storage class %s: %w", class, err)
+			return nil, cmderr.Usagef("storage class %s: %w", class, err)
 		}
 	}
 	jobs, err := manifest.Jobs(f.Options)
 	if err != nil {
-		return nil, asUsage(err)
+		return nil, cmderr.AsUsage(err)
 	}
 	if err := k8s.CheckFit(jobs[0], f.check); err != nil { // all jobs have the same resources
-		return nil, asUsage(err)
+		return nil, cmderr.AsUsage(err)
 	}
 	return jobs, nil
 }

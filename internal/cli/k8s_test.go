@@ -16,6 +16,7 @@ import (
 	core "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles"
 )
 
@@ -28,7 +29,7 @@ func manifests(t *testing.T, args ...string) (string, error) {
 // The arguments of each generated container must be a valid command line.
 func TestManifestArguments(t *testing.T) {
 	tests := []struct {
-		args, command string
+		args, line string
 		containers    int
 	}{
 		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
@@ -51,8 +52,8 @@ func TestManifestArguments(t *testing.T) {
 			if err == nil {
 				err = cmd.ParseFlags(rest)
 			}
-			if err != nil || cmd.Name() != test.command || !slices.Equal(cmd.Flags().Args(), []string{"/data"}) {
-				t.Errorf("%q is not %s /data: %v", c.Args, test.command, err)
+			if err != nil || cmd.Name() != test.line || !slices.Equal(cmd.Flags().Args(), []string{"/data"}) {
+				t.Errorf("%q is not %s /data: %v", c.Args, test.line, err)
 			}
 		}
 	}
@@ -69,8 +70,8 @@ func TestManifestFit(t *testing.T) {
 			return err
 		}
 		err := with("64Mi", "64Mi")
-		found := suggestion.FindStringSubmatch(errorText(err))
-		if exitCode(err) != exitUsage || found == nil {
+		found := suggestion.FindStringSubmatch(command.ErrorText(err))
+		if command.ExitCode(err) != command.ExitUsage || found == nil {
 			t.Fatalf("%s: error %v, want a usage error with both sizes", args, err)
 		}
 		size, memory := found[1], found[2]
@@ -115,7 +116,7 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 		"/var/lib/nats":             "unexpected argument",
 	} {
 		_, err := manifests(t, append([]string{"--storage-class", "gp3", "--"}, strings.Fields(args)...)...)
-		if exitCode(err) != exitUsage || !strings.Contains(errorText(err), want) {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), want) {
 			t.Errorf("%s: error %v, want a usage error with %q", args, err, want)
 		}
 	}
@@ -170,19 +171,19 @@ func TestPodFlags(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	check := newCheck().Flags()
 	for _, name := range podFlags {
-		if check.Lookup(name) == nil || slices.Contains(loginFlagNames(), name) {
+		if check.Lookup(name) == nil || slices.Contains(command.LoginFlagNames(), name) {
 			t.Errorf("podFlags has --%s, which is a connection flag or no flag of check", name)
 		}
 	}
 	values := map[string]string{"fail-on": "warn", "fail-on-regression": "20%", "max-footprint": "1GiB"}
 	alsoAccepted := map[string][]string{"manifests": {"fail-on", "precondition"}}
-	for _, command := range []string{"check", "manifests"} {
+	for _, line := range []string{"check", "manifests"} {
 		reject := func(want string, args ...string) {
 			t.Helper()
-			line := append([]string{"k8s", command, "--storage-class", "a", "--image", "x", "--"}, args...)
+			line := append([]string{"k8s", line, "--storage-class", "a", "--image", "x", "--"}, args...)
 			out, err := executeRoot(t, line...)
-			text := errorText(err)
-			if exitCode(err) != exitUsage || out != "" || !strings.Contains(text, want) ||
+			text := command.ErrorText(err)
+			if command.ExitCode(err) != command.ExitUsage || out != "" || !strings.Contains(text, want) ||
 				strings.Contains(text, canary) {
 				t.Errorf("%q: got %v and %q, want a usage error with %q and without the value", line, err, out, want)
 			}
@@ -195,7 +196,7 @@ func TestPodFlags(t *testing.T) {
 		check.VisitAll(func(f *pflag.Flag) {
 			flag := "--" + f.Name
 			switch {
-			case slices.Contains(podFlags, f.Name), slices.Contains(alsoAccepted[command], f.Name):
+			case slices.Contains(podFlags, f.Name), slices.Contains(alsoAccepted[line], f.Name):
 			case f.Name == helpAllFlag:
 				reject(flag, flag)
 			case f.NoOptDefVal != "":
@@ -295,9 +296,9 @@ func TestManifestInvalidProfileFile(t *testing.T) {
 	} {
 		file := tempFile(t, "mine.yaml", "name: mine\nextends: raft\n"+text)
 		_, err := manifests(t, "--storage-class", "gp3", "--profile", file)
-		message := errorText(err)
+		message := command.ErrorText(err)
 		misleading := strings.Contains(message, "after --")
-		if exitCode(err) != exitUsage || !strings.Contains(message, want) || strings.Contains(message, canary) || misleading {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(message, want) || strings.Contains(message, canary) || misleading {
 			t.Errorf("error %v, want a usage error about the profile with %q and no secret", err, want)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s"
 	"storebench/internal/profiles/workload"
@@ -24,6 +25,7 @@ import (
 	"storebench/internal/report/comparereport"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 	"storebench/internal/text/suggest"
 	"storebench/internal/text/units"
@@ -39,7 +41,7 @@ type k8sCheckFlags struct {
 	serverFlag int    // --servers before "--"; 0 if it was not given
 	dir        string // for the result files
 	history    historyFlags
-	out        outputs
+	out        command.Outputs
 
 	usesStateDir bool // dir is below runsDir
 }
@@ -97,17 +99,17 @@ func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
 	flags.Lookup("storage-class").Usage += ", or all"
 	flags.StringVar(&f.context, "context", "", "`NAME` of the kubeconfig context (default: the current one)")
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
-	addFlagWithDefault(cmd, &f.wait, "wait", 5*time.Minute, parseDuration,
+	command.AddFlagWithDefault(cmd, &f.wait, "wait", 5*time.Minute, command.ParseDuration,
 		"maximum `TIME` that a pod may wait for a node, its volume and the image")
-	addFlag(cmd, &f.serverFlag, "servers", wholeNumber(1, workload.MaxServers),
+	command.AddFlag(cmd, &f.serverFlag, "servers", wholeNumber(1, workload.MaxServers),
 		"check `N` claims of each class together, one for each server of the cluster")
-	addFlagWithDefault(cmd, &f.parallel, "parallel", 1, anyWholeNumber,
+	command.AddFlagWithDefault(cmd, &f.parallel, "parallel", 1, command.AnyWholeNumber,
 		"run up to `N` checks at once, one per --node; volumes on a shared backend slow each other down")
 	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
 	f.history.addTo(cmd)
-	f.out.addTo(cmd, report.ComparisonFormats)
-	f.out.addFailOn(cmd)
-	f.out.addQuiet(cmd)
+	f.out.AddTo(cmd, report.ComparisonFormats)
+	f.out.AddFailOn(cmd)
+	f.out.AddQuiet(cmd)
 }
 
 // abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not delete.
@@ -115,11 +117,11 @@ const abandonedJobTTL = time.Hour
 
 func (f *k8sCheckFlags) run(cmd *cobra.Command, args []string) error {
 	if hasArgsBeforeDash(cmd, args) {
-		return usagef("unexpected argument %q: select storage classes with --storage-class, "+
+		return cmderr.Usagef("unexpected argument %q: select storage classes with --storage-class, "+
 			"and put flags of storebench check after --", args[0])
 	}
 	f.Args = args
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
 	if len(f.Classes) == 0 {
@@ -137,19 +139,19 @@ func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
 		"servers",
 	}
 	hasCheckFlags := slices.ContainsFunc(checkOnlyFlags, cmd.Flags().Changed) || len(f.Args) > 0
-	if hasCheckFlags || f.out.writesFormat("junit") {
-		return usagef("--storage-class is missing or empty: pass at least one class, or all")
+	if hasCheckFlags || f.out.WritesFormat("junit") {
+		return cmderr.Usagef("--storage-class is missing or empty: pass at least one class, or all")
 	}
 	ctx := cmd.Context()
 	client := f.kubectl()
 	classes, err := client.Classes(ctx)
 	if ctx.Err() != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	if err != nil {
 		return err
 	}
-	return f.out.writeDiagnosis(cmd, classList{classes, client.Flags}, results.Pass)
+	return f.out.WriteDiagnosis(cmd, classList{classes, client.Flags}, results.Pass)
 }
 
 // checkClasses runs the jobs for the requested storage classes, and reports their ranking.
@@ -187,14 +189,14 @@ func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 		Jobs:          jobs,
 		Classes:       available,
 		Notes:         typeNotes,
-		Tool:          toolInfo(),
+		Tool:          command.ToolInfo(),
 		Parallel:      f.parallel,
 		StartTimeout:  f.wait,
 		CheckTogether: f.checkTogether,
 		Dir:           f.dir,
 		Save:          f.save,
 		History:       history,
-		ErrorText:     errorText,
+		ErrorText:     command.ErrorText,
 	}
 	f.runWithProgress(ctx, check)
 	return f.report(cmd, check)
@@ -215,11 +217,11 @@ func (f *k8sCheckFlags) save(ctx context.Context, dir string, run *results.Check
 func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 	switch {
 	case f.parallel < 1:
-		return usagef("--parallel %d: expected at least 1", f.parallel)
+		return cmderr.Usagef("--parallel %d: expected at least 1", f.parallel)
 	case f.wait <= 0:
-		return usagef("--wait %v: expected a positive duration", f.wait)
+		return cmderr.Usagef("--wait %v: expected a positive duration", f.wait)
 	case f.dir != "" && f.history.dir != "":
-		return usagef("--dir cannot be used with --history, which has the result files")
+		return cmderr.Usagef("--dir cannot be used with --history, which has the result files")
 	}
 	if err := f.load(cmd); err != nil {
 		return err
@@ -236,8 +238,8 @@ func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 	if err := f.prepareServers(); err != nil {
 		return err
 	}
-	if f.out.failOn == failOnWarn { // so that each pod's exit code agrees with that of this command
-		f.Args = append(f.Args, "--fail-on", failOnWarn)
+	if f.out.FailOn == command.FailOnWarn { // so that each pod's exit code agrees with that of this command
+		f.Args = append(f.Args, "--fail-on", command.FailOnWarn)
 	}
 	f.dir = cmp.Or(f.dir, f.history.dir)
 	if f.dir == "" {
@@ -257,7 +259,7 @@ func (f *k8sCheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) 
 	available, err := client.Classes(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return nil, codeError(exitInterrupted)
+		return nil, command.CodeError(command.ExitInterrupted)
 	case errors.Is(err, k8s.ErrForbidden) && f.Classes[0] != allClasses:
 		// Kubernetes' edit role cannot list classes. A claim's events will show whether its class exists.
 		return available, nil
@@ -270,9 +272,9 @@ func (f *k8sCheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) 
 
 // runWithProgress runs the jobs, and displays each change of their state.
 func (f *k8sCheckFlags) runWithProgress(ctx context.Context, check *k8s.Check) {
-	progress := newProgress(os.Stderr, f.out.quiet, "running "+units.Plural(len(check.Jobs), "job"))
+	progress := newProgress(os.Stderr, f.out.Quiet, "running "+units.Plural(len(check.Jobs), "job"))
 	check.Progress = func(message string) {
-		if !f.out.quiet {
+		if !f.out.Quiet {
 			progress.observe(runner.Progress{Note: message})
 		}
 	}
@@ -286,7 +288,7 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 	ctx := cmd.Context()
 	if ctx.Err() != nil && !check.HasResults() {
 		printRetainedVolumes(check)
-		return finalError(check.CleanupErr(), codeError(exitInterrupted))
+		return command.FinalError(check.CleanupErr(), command.CodeError(command.ExitInterrupted))
 	}
 	comparison, err := check.Compare()
 	if err != nil {
@@ -295,20 +297,20 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 	}
 	r := comparereport.Of(comparison)
 	r.More = "" // this command has no -v, so a hint names the one that does
-	writeErr := f.out.write(ctx, cmd.OutOrStdout(), r)
-	if f.out.quiet { // the result alone does not name what remains in the cluster
+	writeErr := f.out.Write(ctx, cmd.OutOrStdout(), r)
+	if f.out.Quiet { // the result alone does not name what remains in the cluster
 		printRetainedVolumes(check)
 		if err := check.CleanupErr(); err != nil {
-			fmt.Fprintln(os.Stderr, "storebench:", escape.Terminal(errorText(err)))
+			fmt.Fprintln(os.Stderr, "storebench:", escape.Terminal(command.ErrorText(err)))
 		}
 	}
 	if f.history.dir != "" { // a gate whose history does not grow would stop working unnoticed
 		writeErr = errors.Join(writeErr, check.SaveErr())
 	}
 	if ctx.Err() != nil {
-		return finalError(writeErr, codeError(exitInterrupted))
+		return command.FinalError(writeErr, command.CodeError(command.ExitInterrupted))
 	}
-	return finalError(writeErr, f.out.exitError(r))
+	return command.FinalError(writeErr, f.out.ExitError(r))
 }
 
 // printRetainedVolumes prints the hints about volumes that remain in the cluster, for when no report
@@ -340,7 +342,7 @@ func selectClasses(requested []string, available []k8s.StorageClass) ([]string, 
 		names = append(names, class.Metadata.Name)
 	}
 	if len(names) == 0 {
-		return nil, usagef("the cluster has no storage class: install a provisioner, " +
+		return nil, cmderr.Usagef("the cluster has no storage class: install a provisioner, " +
 			"such as the CSI driver of its provider")
 	}
 	if slices.Equal(requested, []string{allClasses}) {
@@ -349,7 +351,7 @@ func selectClasses(requested []string, available []k8s.StorageClass) ([]string, 
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
 			hint := didYouMean(suggest.Nearest(name, names))
-			return nil, usagef("the cluster has no storage class %q%s; available: %s",
+			return nil, cmderr.Usagef("the cluster has no storage class %q%s; available: %s",
 				name, hint, page.JoinNames(names))
 		}
 	}

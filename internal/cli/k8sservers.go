@@ -16,6 +16,7 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/results"
 	"storebench/internal/sys/volume"
+	"storebench/internal/text/cmderr"
 )
 
 // serverJobTTL is how long Kubernetes keeps the finished job of a server. Its log has no run, so storebench needs
@@ -26,7 +27,7 @@ const serverJobTTL = time.Minute
 func (f *k8sCheckFlags) prepareServers() error {
 	f.Servers = f.servers()
 	if f.serverFlag > 0 && f.Servers > 0 && f.serverFlag != f.Servers {
-		return usagef("--servers is %d before -- and %d after it: pass it once", f.serverFlag, f.Servers)
+		return cmderr.Usagef("--servers is %d before -- and %d after it: pass it once", f.serverFlag, f.Servers)
 	}
 	if f.Servers > 1 {
 		f.Wait = f.wait
@@ -71,7 +72,7 @@ func newHold() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			wait, err := time.ParseDuration(args[0])
 			if err != nil {
-				return asUsage(err)
+				return cmderr.AsUsage(err)
 			}
 			k8s.Hold(cmd.Context(), wait)
 			// A pod that is evicted during its check has scratch data, and its volume may outlive the claim.

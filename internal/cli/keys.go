@@ -4,6 +4,7 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/page"
 	"storebench/internal/results/capacity"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
@@ -19,7 +20,7 @@ func requireDecidingKeys(w workload.Workload) error {
 		buckets = page.JoinNames(d.Groups)
 		remedy = "set keys in the profile, which storebench profiles show writes"
 	}
-	return usagef("the number of keys in %s decides the answer: %s. The volume needs %s with %s keys, and %s with the "+
+	return cmderr.Usagef("the number of keys in %s decides the answer: %s. The volume needs %s with %s keys, and %s with the "+
 		"%s that the limits allow, because those do not fit into %s of memory", buckets, remedy,
 		units.FormatValue(d.Assumed, units.BytesPerSecond), units.Comma(int64(len(d.Groups)*workload.DefaultKeys)),
 		units.FormatValue(d.Filled, units.BytesPerSecond), units.Comma(int64(d.MostKeys)), w.Server.Memory.Human())

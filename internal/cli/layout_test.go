@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results/capacity"
@@ -93,20 +94,20 @@ func TestStreamsOnOtherServersHideNoNeed(t *testing.T) {
 		}
 	}
 	args := "plan --requirements -v --profile " + clusters + "queue-plus.yaml --volume-type gp3 --volume-size 1TiB"
-	if text, err := executeRoot(t, strings.Fields(args)...); exitCode(err) != exitFail || !strings.Contains(text, "Throughput of n1:") {
+	if text, err := executeRoot(t, strings.Fields(args)...); command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "Throughput of n1:") {
 		t.Errorf("%v, want exit code 3 for the throughput of n1:\n%s", err, text)
 	}
 }
 
 func TestStorageLimitOfZeroAdmitsNoStream(t *testing.T) {
 	for conf, want := range map[string]int{
-		"jetstream { max_file_store: 0 }":                                                                              exitFail,
-		"jetstream {}, accounts { A { jetstream { max_file: 0 } } }":                                                   exitFail,
+		"jetstream { max_file_store: 0 }":                                                                              command.ExitFail,
+		"jetstream {}, accounts { A { jetstream { max_file: 0 } } }":                                                   command.ExitFail,
 		"jetstream { max_file_store: -1, limits { max_ha_assets: 0 } }, accounts { A { jetstream { max_file: -1 } } }": 0,
 	} {
 		config := "--nats-config " + tempFile(t, "nats.conf", conf)
 		for _, flags := range []string{config + " --stored 10GiB", config, savedProfile(t, config)} {
-			if _, err := executeRoot(t, strings.Fields("plan --requirements "+flags)...); exitCode(err) != want {
+			if _, err := executeRoot(t, strings.Fields("plan --requirements "+flags)...); command.ExitCode(err) != want {
 				t.Errorf("%s with %s: %v, want exit code %d", conf, flags, err, want)
 			}
 		}
@@ -115,7 +116,7 @@ func TestStorageLimitOfZeroAdmitsNoStream(t *testing.T) {
 
 func TestVolumeOfAGrownClusterRunsOut(t *testing.T) {
 	args := "plan --requirements --workload-from " + clusters + "grown --cipher none --rate 500 --servers 5 --volume-type gp3 --volume-size 140GiB"
-	if text, err := executeRoot(t, strings.Fields(args)...); exitCode(err) != exitFail || !strings.Contains(text, "RUNS OUT") {
+	if text, err := executeRoot(t, strings.Fields(args)...); command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "RUNS OUT") {
 		t.Errorf("%v, want exit code 3:\n%s", err, text)
 	}
 }
@@ -124,7 +125,7 @@ func TestSomeServersApproveNoVolume(t *testing.T) {
 	args := "plan --requirements --workload-from " + clusters + "r1/jsz1.json --workload-from " + clusters + "r1/jsz2.json" +
 		" --rate 1000 --servers 5 --volume-type gp3 --volume-size 60GiB" + serverFlags
 	text, err := executeRoot(t, strings.Fields(args)...)
-	if exitCode(err) != exitInconclusive || strings.Contains(text, "SUFFICES") {
+	if command.ExitCode(err) != command.ExitInconclusive || strings.Contains(text, "SUFFICES") {
 		t.Errorf("%v, want exit code 4:\n%s", err, text)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"syscall"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/worker"
 	"storebench/internal/faultfs"
 )
@@ -22,22 +22,12 @@ func Main() int {
 	// from the kernel.
 	_ = os.Unsetenv("PWD")
 	worker.OnIdle = printWaiting
-	ctx, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)
+	ctx, stop := signal.NotifyContext(context.Background(), command.ShutdownSignals()...)
 	err := newRoot().ExecuteContext(ctx)
-	code := exitCode(err)
-	if message := errorText(err); message != "" {
+	code := command.ExitCode(err)
+	if message := command.ErrorText(err); message != "" {
 		fmt.Fprintln(os.Stderr, "storebench: "+message)
 	}
 	stop()
 	return code
-}
-
-// shutdownSignals returns the signals that end a run. SIGHUP is left out if the process inherited it as
-// ignored, so that nohup works. SIGINT is always handled, although shells ignore it for background jobs.
-func shutdownSignals() []os.Signal {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) {
-		signals = append(signals, syscall.SIGHUP)
-	}
-	return signals
 }

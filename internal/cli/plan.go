@@ -6,12 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/report"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/text/cmderr"
 )
 
 // planFlags are the flags of plan.
@@ -89,7 +91,7 @@ Guide: docs/capacity-planning.md`,
 	f.runFlags.addTo(cmd,
 		"maximum `TIME` for the whole plan, such as 15m\n. The check and the trials are scaled to fit",
 		report.PlanFormats)
-	f.out.addVerdictFlags(cmd, &f.thresholds)
+	f.out.AddVerdictFlags(cmd, &f.thresholds)
 	f.volumeType.addTo(cmd)
 	f.growthFlags.addTo(cmd)
 	cmd.Flags().BoolVar(&f.compareSync, "compare-sync", false,
@@ -111,7 +113,7 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 		return f.printRequirements(cmd, args, growth)
 	}
 	if len(args) == 0 && f.natsConfig == "" {
-		return usagef("missing DIR: pass a directory on the volume, " +
+		return cmderr.Usagef("missing DIR: pass a directory on the volume, " +
 			"or use --requirements for the volume that the workload needs")
 	}
 	req, err := f.volumeRequest(cmd, args)
@@ -131,13 +133,13 @@ func (f *planFlags) run(cmd *cobra.Command, args []string) error {
 
 // printRequirements implements --requirements: it prints the disk that the workload needs.
 func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth results.Growth) error {
-	err := failIfGiven(cmd, "has no effect with --requirements, which measures nothing",
+	err := command.FailIfGiven(cmd, "has no effect with --requirements, which measures nothing",
 		"duration", "compare-sync", "nats-server", "memory-dir", "min-free", "label")
 	if err != nil {
 		return err
 	}
 	if len(args) > 0 {
-		return usagef("--requirements measures nothing: remove %s, "+
+		return cmderr.Usagef("--requirements measures nothing: remove %s, "+
 			"or remove --requirements for a report on that volume", args[0])
 	}
 	volume, err := f.volumeType.givenVolume()
@@ -159,7 +161,7 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth 
 		Growth: growth, Volume: volume, HostMemory: req.Host.UsableMemory(),
 	}, req.Notes)
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	required.Server = f.extras.member
 	required.Assume(req.Assumptions...)
@@ -168,11 +170,11 @@ func (f *planFlags) printRequirements(cmd *cobra.Command, args []string, growth 
 		required.AssumeObservedLoad()
 	}
 	// The requirements have other formats than the report of a plan.
-	f.out.formats = append(slices.Clip(pageFormats), "csv", summaryFormat)
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	f.out.Formats = append(slices.Clip(command.PageFormats), "csv", command.SummaryFormat)
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
 	result := required.Report()
-	result.Stamp = report.StampOfNow(toolInfo())
-	return f.out.conclude(cmd, result)
+	result.Stamp = report.StampOfNow(command.ToolInfo())
+	return f.out.Conclude(cmd, result)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/report/checkreport"
@@ -30,7 +31,7 @@ func newProfiles() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 		RunE:    validateProfiles,
 	}
-	cmd := newParent("profiles", "List, show and validate profiles", list, newShowProfile(), validate)
+	cmd := command.NewParent("profiles", "List, show and validate profiles", list, newShowProfile(), validate)
 	cmd.RunE = listProfiles // list is the default subcommand
 	return cmd
 }
@@ -68,7 +69,7 @@ func validateProfiles(cmd *cobra.Command, names []string) error {
 // validateProfile returns the error that check would give for p before it touches a volume.
 func validateProfile(p *profiles.Profile) error {
 	if _, err := engine.ResolveServer(&p.Workload.Server); err != nil {
-		return usagef("workload.server.version: %w", err)
+		return cmderr.Usagef("workload.server.version: %w", err)
 	}
 	_, err := engine.Prepare(engine.Request{Profile: p})
 	return err
@@ -162,7 +163,7 @@ func readProfileSource(ctx context.Context, name string) (profiles.ProfileText, 
 	var source profiles.ProfileText
 	err := cmderr.Interruptible(ctx, func() (err error) {
 		source, err = profiles.Read(name)
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	})
 	if err != nil {
 		return profiles.ProfileText{}, err
@@ -183,7 +184,7 @@ func loadProfile(cmd *cobra.Command, name string) (*profiles.Profile, error) {
 func parseProfile(cmd *cobra.Command, source profiles.ProfileText) (*profiles.Profile, error) {
 	p, err := source.Parse()
 	if err != nil {
-		return nil, asUsage(err)
+		return nil, cmderr.AsUsage(err)
 	}
 	printLines(cmd, "warning: ", p.Warnings)
 	return p, nil

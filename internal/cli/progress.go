@@ -11,6 +11,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/probes/activity"
 	"storebench/internal/report/page"
@@ -301,15 +302,12 @@ func formatReading(r activity.Reading) (rate, meanLatency, maxLatency string) {
 	return rate, meanLatency, maxLatency
 }
 
-// workerIdle is closed when a worker first stops responding.
-var workerIdle = make(chan struct{})
-
-var markWorkerIdle = sync.OnceFunc(func() { close(workerIdle) })
+var markWorkerIdle = sync.OnceFunc(func() { close(command.WorkerIdle) })
 
 // progressShown is set while a progress line is on the terminal.
 var progressShown atomic.Bool
 
-// printWaiting is worker.OnIdle. It closes workerIdle, and prints that a worker is blocked on the named file
+// printWaiting is worker.OnIdle. It closes WorkerIdle, and prints that a worker is blocked on the named file
 // or volume, unless a progress line is shown.
 func printWaiting(name string) {
 	markWorkerIdle()

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
@@ -118,8 +119,8 @@ func checkFlagTable(t *testing.T) *docTable {
 	flags := flagsOfCheck(t)
 	table := newDocTable("Flag", "Meaning")
 	for _, section := range helpSections {
-		if slices.Equal(section.namesIn(flags), loginFlagNames()) {
-			table.addRow("`--"+strings.Join(loginFlagNames(), "`, `--")+"`", "as in the nats CLI, with the same environment variables")
+		if slices.Equal(section.namesIn(flags), command.LoginFlagNames()) {
+			table.addRow("`--"+strings.Join(command.LoginFlagNames(), "`, `--")+"`", "as in the nats CLI, with the same environment variables")
 			continue
 		}
 		for _, name := range section.namesIn(flags) {
@@ -147,8 +148,8 @@ func otherFlagTable(t *testing.T) *docTable {
 			listed.Bool(f.Name, false, "")
 			const brief = true
 			row := flagRow(f, brief)
-			command := strings.TrimPrefix(cmd.CommandPath(), "storebench ")
-			table.addRow(codeSpans(command+" "+row.term), row.description)
+			line := strings.TrimPrefix(cmd.CommandPath(), "storebench ")
+			table.addRow(codeSpans(line+" "+row.term), row.description)
 		})
 	}
 	return table

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles"
 	"storebench/internal/results"
 	"storebench/internal/testutil/runtest"
@@ -24,10 +25,10 @@ func released(name string) string { return inRepository("internal/results/testda
 
 // releasedExitCodes has the exit code of the command that wrote each result file.
 var releasedExitCodes = map[string]int{
-	"check": exitPass, "failed": exitFail, "gated": exitFail, "incomplete": exitInconclusive, "cluster": exitPass,
-	"plan": exitPass, "bench": exitPass,
-	"earlier/run05": exitPass, "earlier/deg-bw50": exitFail, "earlier/deg-fio-burst": exitPass,
-	"second/own-stalls": exitFail, "second/pool-fail": exitFail, "second/plan": exitPass, "second/bench": exitPass,
+	"check": command.ExitPass, "failed": command.ExitFail, "gated": command.ExitFail, "incomplete": command.ExitInconclusive, "cluster": command.ExitPass,
+	"plan": command.ExitPass, "bench": command.ExitPass,
+	"earlier/run05": command.ExitPass, "earlier/deg-bw50": command.ExitFail, "earlier/deg-fio-burst": command.ExitPass,
+	"second/own-stalls": command.ExitFail, "second/pool-fail": command.ExitFail, "second/plan": command.ExitPass, "second/bench": command.ExitPass,
 }
 
 // jsonObject is a decoded JSON object.
@@ -86,7 +87,7 @@ func TestReleasedFilesKeepTheirExitCodes(t *testing.T) {
 	t.Parallel()
 	for name, want := range releasedExitCodes {
 		for _, format := range []string{"text", "summary", "html"} {
-			if out, err := executeRoot(t, "report", released(name+".json.zst"), "-o", format); exitCode(err) != want || out == "" {
+			if out, err := executeRoot(t, "report", released(name+".json.zst"), "-o", format); command.ExitCode(err) != want || out == "" {
 				t.Errorf("%s as %s: %v, want a report and exit code %d", name, format, err, want)
 			}
 		}
@@ -191,7 +192,7 @@ func checkWarnsNoLonger(t *testing.T, path string) {
 	}
 	for _, file := range []string{path, tempFile(t, "rewritten.json", rewritten)} {
 		summary, err := executeRoot(t, "report", file, "--json")
-		if got := parseObject(t, summary); exitCode(err) != exitFail || got["verdict"] != "fail" || got["recorded_verdict"] != "warn" {
+		if got := parseObject(t, summary); command.ExitCode(err) != command.ExitFail || got["verdict"] != "fail" || got["recorded_verdict"] != "warn" {
 			t.Errorf("%v, with the verdict %v and the recorded verdict %v", err, got["verdict"], got["recorded_verdict"])
 		}
 	}
@@ -205,7 +206,7 @@ func TestEarlierNightsAreABaseline(t *testing.T) {
 	for night, regressed := range map[string]string{"deg-bw50": "write_throughput -86%", "deg-fio-burst": "block_write.p99"} {
 		out, err := executeRoot(t, "compare", released("earlier/run05.json.zst"), released("earlier/"+night+".json.zst"))
 		_, answer, _ := strings.Cut(strings.Join(strings.Fields(out), " "), "FAIL Regression in new")
-		if exitCode(err) != exitFail || !strings.Contains(answer, regressed) {
+		if command.ExitCode(err) != command.ExitFail || !strings.Contains(answer, regressed) {
 			t.Errorf("%s: %v, want a regression of %s:\n%s", night, err, regressed, out)
 		}
 	}
@@ -228,12 +229,12 @@ func TestEarlierNights(t *testing.T) {
 		if slices.Contains(base, night) {
 			continue
 		}
-		want := exitPass
+		want := command.ExitPass
 		if strings.HasPrefix(name, "deg-") {
-			want = exitFail
+			want = command.ExitFail
 		}
 		out, err := executeRoot(t, slices.Concat([]string{"compare"}, base, []string{"--", night})...)
-		if exitCode(err) != want {
+		if command.ExitCode(err) != want {
 			t.Errorf("%s: %v, want exit code %d:\n%s", name, err, want, out)
 		}
 	}
@@ -288,7 +289,7 @@ func TestRewriteLosesNothing(t *testing.T) {
 			if lost := lostValues("", original, parseObject(t, rewritten)); lost != nil {
 				t.Errorf("%s, with unknown fields %v: %d values are lost, such as %s", name, withUnknown, len(lost), lost[0])
 			}
-			if _, err := executeRoot(t, "report", tempFile(t, "rewritten.json", rewritten), "-q"); exitCode(err) != want {
+			if _, err := executeRoot(t, "report", tempFile(t, "rewritten.json", rewritten), "-q"); command.ExitCode(err) != want {
 				t.Errorf("%s: %v after the rewrite, want exit code %d", name, err, want)
 			}
 		}

@@ -6,10 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles"
 	"storebench/internal/report"
 	"storebench/internal/report/savedreport"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
@@ -17,7 +19,7 @@ import (
 type reportFlags struct {
 	thresholds []profiles.Threshold
 	volumeType volumeTypeFlags
-	out        outputs
+	out        command.Outputs
 }
 
 func newReport() *cobra.Command { return new(reportFlags).command() }
@@ -48,10 +50,10 @@ Thresholds: docs/workloads.md#your-own-thresholds`,
 		RunE:       f.run,
 	}
 	// These are the formats of all kinds of result. restrictOutputs narrows them once the file has been read.
-	f.out.addTo(cmd, append(slices.Clone(report.CheckFormats), "benchstat"))
-	f.out.addVerbosityFlags(cmd)
-	f.out.addHistogram(cmd)
-	f.out.addVerdictFlags(cmd, &f.thresholds)
+	f.out.AddTo(cmd, append(slices.Clone(report.CheckFormats), "benchstat"))
+	f.out.AddVerbosityFlags(cmd)
+	f.out.AddHistogram(cmd)
+	f.out.AddVerdictFlags(cmd, &f.thresholds)
 	f.volumeType.addTo(cmd)
 	return cmd
 }
@@ -61,7 +63,7 @@ func (f *reportFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	file, err := readResult(cmd.Context(), path)
+	file, err := command.ReadResult(cmd.Context(), path)
 	if err != nil {
 		return err
 	}
@@ -77,7 +79,7 @@ func (f *reportFlags) resolvePath(cmd *cobra.Command, args []string) (string, er
 	if err != nil {
 		return "", err
 	}
-	f.out.inputs = append(f.out.inputs, path)
+	f.out.Inputs = append(f.out.Inputs, path)
 	fmt.Fprintln(cmd.ErrOrStderr(), "Latest run:", escape.Terminal(path))
 	return path, nil
 }
@@ -90,26 +92,26 @@ func (f *reportFlags) report(cmd *cobra.Command, file results.File) error {
 		return err
 	}
 	if err := overrideThresholds(file, f.thresholds); err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	if err := f.volumeType.applyTo(file); err != nil {
 		return err
 	}
-	if err := f.out.prepare(ctx); err != nil {
+	if err := f.out.Prepare(ctx); err != nil {
 		return err
 	}
-	return f.out.conclude(cmd, savedreport.Of(file))
+	return f.out.Conclude(cmd, savedreport.Of(file))
 }
 
 // restrictOutputs selects the formats that the kind of result in file supports, and returns a usage error for
 // a flag that does not apply to that kind.
 func (f *reportFlags) restrictOutputs(cmd *cobra.Command, file results.File) error {
-	f.out.formats = report.FormatsOf(file)
+	f.out.Formats = report.FormatsOf(file)
 	switch {
 	case file.Bench != nil:
-		return failIfGiven(cmd, "does not apply to a benchmark, which has no verdict", "threshold", "fail-on")
+		return command.FailIfGiven(cmd, "does not apply to a benchmark, which has no verdict", "threshold", "fail-on")
 	case file.Plan != nil:
-		return failIfGiven(cmd, "applies only to a check or a benchmark", "histogram")
+		return command.FailIfGiven(cmd, "applies only to a check or a benchmark", "histogram")
 	}
 	return nil
 }

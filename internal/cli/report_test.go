@@ -11,10 +11,12 @@ import (
 
 	"github.com/jstemmer/go-junit-report/v2/junit"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
@@ -24,20 +26,20 @@ func TestJUnitMatchesExitCode(t *testing.T) {
 	t.Parallel()
 	codes := map[int]int{}
 	for _, run := range []string{"pass", "warn", "fail", "incomplete"} {
-		for _, failOn := range []string{failOnFail, failOnWarn} {
+		for _, failOn := range []string{command.FailOnFail, command.FailOnWarn} {
 			out, err := executeRoot(t, "report", "testdata/runs/"+run+".json.zst", "--fail-on", failOn, "-o", "junit")
-			code := exitCode(err)
+			code := command.ExitCode(err)
 			var suites junit.Testsuites
 			if err := xml.Unmarshal([]byte(out), &suites); err != nil {
 				t.Fatal(err)
 			}
-			if (code == exitFail) != (suites.Failures > 0) || (code == exitPass) != (suites.Failures+suites.Errors == 0) {
+			if (code == command.ExitFail) != (suites.Failures > 0) || (code == command.ExitPass) != (suites.Failures+suites.Errors == 0) {
 				t.Errorf("%s --fail-on %s: exit code %d with %d failures and %d errors", run, failOn, code, suites.Failures, suites.Errors)
 			}
 			codes[code]++
 		}
 	}
-	if codes[exitPass] == 0 || codes[exitFail] == 0 || codes[exitInconclusive] == 0 {
+	if codes[command.ExitPass] == 0 || codes[command.ExitFail] == 0 || codes[command.ExitInconclusive] == 0 {
 		t.Errorf("exit codes %v: want 0, 3 and 4", codes)
 	}
 }
@@ -64,7 +66,7 @@ func reportOn(t *testing.T, file results.File, args ...string) (string, error) {
 	cmd.SetContext(t.Context())
 	cmd.SetOut(&out)
 	if err := cmd.ParseFlags(args); err != nil {
-		return "", asUsage(err)
+		return "", cmderr.AsUsage(err)
 	}
 	err := f.report(cmd, file)
 	return out.String(), err
@@ -121,7 +123,7 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 				}
 			}
 		}
-		if _, err := reportOn(t, result, args...); errorText(err) != "" {
+		if _, err := reportOn(t, result, args...); command.ErrorText(err) != "" {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
@@ -144,7 +146,7 @@ func TestReportRejectsOtherKinds(t *testing.T) {
 		{"../../docs/samples/capacity.json.zst", "--histogram"},
 		{"testdata/runs/pass.json.zst", "--threshold", "startup<1s"},
 	} {
-		if out, err := executeRoot(t, append([]string{"report"}, args...)...); exitCode(err) != exitUsage || out != "" {
+		if out, err := executeRoot(t, append([]string{"report"}, args...)...); command.ExitCode(err) != command.ExitUsage || out != "" {
 			t.Errorf("%q: got %v and %q, want a usage error", args, err, out)
 		}
 	}

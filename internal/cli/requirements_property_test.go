@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"storebench/internal/command"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results"
@@ -81,7 +82,7 @@ func planWith(t *testing.T, flags string) (r planreport.Requirements, code int) 
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		t.Fatalf("%s: %v", flags, exitErr)
 	}
-	return r, exitCode(exitErr)
+	return r, command.ExitCode(exitErr)
 }
 
 func (p generatedPlan) growthFlags() string {
@@ -96,7 +97,7 @@ func TestPropertiesOfPlans(t *testing.T) {
 			p := generatePlan(seed)
 			t.Logf("%s: %+v", p.growthFlags(), p.workload)
 			r, code := planOf(t, p.workload, p.growthFlags())
-			if code != exitPass {
+			if code != command.ExitPass {
 				t.Fatalf("exit code %d", code)
 			}
 			p.checkRecommendedVolumesLast(t, r)
@@ -115,9 +116,9 @@ func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r planreport.Re
 		advice, _ := planOf(t, p.workload, flags)
 		flags += fmt.Sprintf(" --memory-limit %.0f --gomemlimit %.0f", advice.Recovery.Pod.MemoryLimit, advice.Recovery.Pod.GoMemLimit)
 		given, code := planOf(t, p.workload, flags)
-		want := exitPass
+		want := command.ExitPass
 		if len(v.Unknown) > 0 {
-			want = exitInconclusive
+			want = command.ExitInconclusive
 		}
 		if code != want {
 			t.Errorf("%s: exit code %d, want %d; it runs out %+v", flags, code, want, given.Forecast.RunsOut)
@@ -158,7 +159,7 @@ func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r planrep
 	if f.RunsOut != nil && f.RunsOut.Month <= f.Months {
 		runsOut = f.RunsOut.Month
 	}
-	if runsOut != first || (code == exitFail) != (first == 0) {
+	if runsOut != first || (code == command.ExitFail) != (first == 0) {
 		t.Errorf("%+v runs out %+v with exit code %d, but the table exceeds it in month %d", f.Volume, f.RunsOut, code, first)
 	}
 }

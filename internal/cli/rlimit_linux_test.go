@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"storebench/internal/command"
 )
 
 // A low resource limit is a usage error before anything is measured, not a verdict on the volume.
@@ -32,8 +34,8 @@ func TestResourceLimits(t *testing.T) {
 			if err := syscall.Setrlimit(test.resource, &old); err != nil {
 				t.Fatal(err)
 			}
-			if exitCode(err) != exitUsage || !strings.Contains(errorText(err), test.advice) {
-				t.Errorf("exit code %d, %q; want 2 and the advice %s", exitCode(err), errorText(err), test.advice)
+			if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), test.advice) {
+				t.Errorf("exit code %d, %q; want 2 and the advice %s", command.ExitCode(err), command.ErrorText(err), test.advice)
 			}
 			if entries, _ := os.ReadDir(dir); len(entries) > 0 {
 				t.Errorf("left %v", entries)

@@ -9,9 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
+	"storebench/internal/doctor/doctorcmd"
 	"storebench/internal/engine/worker"
+	"storebench/internal/faultfs/simulatecmd"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
+	"storebench/internal/powercut/powercutcmd"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 	"storebench/internal/text/suggest"
 )
@@ -44,7 +49,7 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
-		RunE:          showHelp,
+		RunE:          command.ShowHelp,
 	}
 	root.SetVersionTemplate("{{.Version}}")
 	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
@@ -52,9 +57,9 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 
 	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
-	addGroup(root, "Diagnose an incident:", newDoctor())
+	addGroup(root, "Diagnose an incident:", doctorcmd.New())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
-	addGroup(root, "Other commands:", newSimulate(), newPowercut(), newProfiles(), newClean(), newVersion())
+	addGroup(root, "Other commands:", simulatecmd.New(), powercutcmd.New(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("Other commands:")
 	root.SetCompletionCommandGroupID("Other commands:")
 	root.AddCommand(newWorker(), newRaftServer(), newHold())
@@ -62,9 +67,6 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	wrapArgErrors(root)
 	return root
 }
-
-// showHelp is the run function of a command that only has subcommands.
-func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
 // addGroup adds commands that the help lists together under title, in the given order.
 func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
@@ -75,24 +77,12 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// newParent returns a command that only has subcommands.
-func newParent(name, short string, commands ...*cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   name,
-		Short: short,
-		Args:  cobra.NoArgs,
-		RunE:  showHelp,
-	}
-	cmd.AddCommand(commands...)
-	return cmd
-}
-
 // wrapArgErrors turns the argument errors of cmd and its subcommands into usage errors with a hint.
 func wrapArgErrors(cmd *cobra.Command) {
 	if validate := cmd.Args; validate != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := validate(cmd, args); err != nil {
-				return usagef("%w%s (see: %s --help)", err, suggestCommand(cmd, args), cmd.CommandPath())
+				return cmderr.Usagef("%w%s (see: %s --help)", err, suggestCommand(cmd, args), cmd.CommandPath())
 			}
 			return nil
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/worker"
@@ -26,6 +27,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/system"
 	"storebench/internal/sys/host"
+	"storebench/internal/text/cmderr"
 )
 
 // runFlags are the flags that check, plan and bench share. addTo leaves out the workload flags, because bench
@@ -38,7 +40,7 @@ type runFlags struct {
 	memoryDir  string
 	reserve    runner.Reserve // --min-free
 	labels     map[string]string
-	out        outputs
+	out        command.Outputs
 	volumeType volumeTypeFlags // bench does not add these
 	host       *system.Host    // of the volumes; nil for this machine
 
@@ -59,15 +61,15 @@ func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []str
 	cmd.Flags().StringVar(&f.profile, "profile", profiles.Default,
 		"profile `NAME` or file, such as quick\n. A profile sets the base workload, the steps and the thresholds. Built in: "+
 			strings.Join(profiles.Names(), ", "))
-	addFlag(cmd, &f.duration, "duration", runDuration, durationUsage)
-	addFlag(cmd, &f.natsServer, "nats-server", nonEmpty,
+	command.AddFlag(cmd, &f.duration, "duration", runDuration, durationUsage)
+	command.AddFlag(cmd, &f.natsServer, "nats-server", nonEmpty,
 		"run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
-	addFlag(cmd, &f.memoryDir, "memory-dir", nonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
-	addFlag(cmd, &f.reserve, "min-free", parseReserve,
+	command.AddFlag(cmd, &f.memoryDir, "memory-dir", nonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
+	command.AddFlag(cmd, &f.reserve, "min-free", parseReserve,
 		"free space to leave on the volume: a `SIZE` or a percentage (default 5%); 0 also permits a thin pool whose free space is unknown")
-	cmd.Flags().Var(&parsedValue{set: f.addLabel}, "label", "label the run with `KEY=VALUE` (repeatable)")
-	f.out.addTo(cmd, formats)
-	f.out.addVerbosityFlags(cmd)
+	cmd.Flags().Var(&command.ParsedValue{Parse: f.addLabel}, "label", "label the run with `KEY=VALUE` (repeatable)")
+	f.out.AddTo(cmd, formats)
+	f.out.AddVerbosityFlags(cmd)
 	addHelpAll(cmd)
 	markRare(cmd, "nats-server", "memory-dir", "min-free", "label")
 }
@@ -92,9 +94,9 @@ func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Requ
 	req.Runner = runner.Runner{
 		MemoryDir: f.memoryDir,
 		Reserve:   f.reserve,
-		Tool:      toolInfo(),
+		Tool:      command.ToolInfo(),
 		Labels:    f.labels,
-		Command:   commandLine(os.Args[1:]),
+		Command:   command.CommandLine(os.Args[1:]),
 		MaxWait:   maxWaitForOtherRuns,
 	}
 	if f.host != nil {
@@ -120,7 +122,7 @@ func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Requ
 	if err != nil {
 		return req, err
 	}
-	f.out.inputs = slices.Concat(f.out.inputs, f.extras.inputs, f.extras.conf.Includes)
+	f.out.Inputs = slices.Concat(f.out.Inputs, f.extras.inputs, f.extras.conf.Includes)
 	req.Notes = f.extras.notes
 	req.Assumptions = f.extras.assumptions
 	if !forCluster {
@@ -140,7 +142,7 @@ func resolveServerDefaults(req *engine.Request) error {
 		req.Notes = append(req.Notes, "I/O semaphore: "+note)
 	}
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	return requireDecidingKeys(req.Profile.Workload)
 }
@@ -154,9 +156,9 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 	}
 	switch {
 	case strings.Contains(dir, "://"), isOnOtherHost(cmd.Context(), dir):
-		return req, usagef("expected a directory of this machine: only check and clean take HOST:/DIR or a running cluster")
+		return req, cmderr.Usagef("expected a directory of this machine: only check and clean take HOST:/DIR or a running cluster")
 	case dir == "" && f.natsConfig == "":
-		return req, usagef("missing DIR: pass a directory on the volume, such as /var/lib/nats")
+		return req, cmderr.Usagef("missing DIR: pass a directory on the volume, such as /var/lib/nats")
 	}
 	if err := natsfs.CheckVersion(); err != nil {
 		return req, err
@@ -175,7 +177,7 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 	req.Dir = cmp.Or(dir, f.extras.conf.StoreDir)
 	if req.Dir == "" {
 		reason := cmp.Or(f.extras.conf.StoreDirUnknown, "--nats-config has no store_dir")
-		return req, usagef("%s: pass the directory to check", reason)
+		return req, cmderr.Usagef("%s: pass the directory to check", reason)
 	}
 	return req, nil
 }
@@ -184,7 +186,7 @@ func (f *runFlags) volumeRequest(cmd *cobra.Command, args []string) (req engine.
 func findServer(ctx context.Context, binary string) (runner.Server, error) {
 	path, err := filepath.Abs(binary)
 	if err != nil {
-		return runner.Server{}, usagef("--nats-server %s: %w", binary, err)
+		return runner.Server{}, cmderr.Usagef("--nats-server %s: %w", binary, err)
 	}
 	version, err := serverVersionTask.Call(ctx, path, path, worker.Timeouts{Idle: worker.IdleTimeout})
 	return runner.Server{Program: path, Version: version}, worker.CommandError(ctx, err)
@@ -198,7 +200,7 @@ func sendServerVersion(ctx context.Context, path string, out worker.Out[string])
 	worker.ExitOnCancel(ctx)
 	version, err := testcluster.ProgramVersion(ctx, path)
 	if err != nil {
-		return usagef("--nats-server: %w", err)
+		return cmderr.Usagef("--nats-server: %w", err)
 	}
 	out.Send(version)
 	return nil
@@ -213,29 +215,29 @@ func (f *runFlags) runAndReport(
 	cmd *cobra.Command, r *runner.Runner, status string, execute func(context.Context) (results.File, error),
 ) error {
 	ctx := cmd.Context()
-	if err := f.out.prepare(ctx); err != nil {
+	if err := f.out.Prepare(ctx); err != nil {
 		return err
 	}
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, f.out.quiet, status)
+	progress := newProgress(os.Stderr, f.out.Quiet, status)
 	r.Observe = progress.observe
 	r.ObserveLive = progress.setLive
 	file, err := execute(ctx)
 	progress.end()
 	if err != nil && ctx.Err() != nil {
-		return codeError(exitInterrupted)
+		return command.CodeError(command.ExitInterrupted)
 	}
 	if err != nil {
 		return err
 	}
 
 	result := savedreport.Of(file)
-	writeErr := f.out.write(ctx, cmd.OutOrStdout(), result)
+	writeErr := f.out.Write(ctx, cmd.OutOrStdout(), result)
 	if f.gated != nil {
-		writeErr = errors.Join(writeErr, f.gated.confirmSaved(f.out.quiet))
+		writeErr = errors.Join(writeErr, f.gated.confirmSaved(f.out.Quiet))
 	}
-	saveForReport(ctx, *result.File, !f.out.quiet)
-	return finalError(writeErr, f.out.exitError(result))
+	saveForReport(ctx, *result.File, !f.out.Quiet)
+	return command.FinalError(writeErr, f.out.ExitError(result))
 }

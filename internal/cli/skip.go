@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/worker"
 )
 
@@ -20,9 +21,9 @@ func shouldSkipCheck(ctx context.Context, out io.Writer, paths []string) (bool, 
 		err = worker.CommandError(ctx, err)
 		switch {
 		case ctx.Err() != nil:
-			return false, codeError(exitInterrupted)
+			return false, command.CodeError(command.ExitInterrupted)
 		case err != nil:
-			fmt.Fprintf(out, "storebench: check skipped, because %s may exist: %s\n", path, errorText(err))
+			fmt.Fprintf(out, "storebench: check skipped, because %s may exist: %s\n", path, command.ErrorText(err))
 			return true, nil
 		case exists:
 			fmt.Fprintf(out, "storebench: check skipped, because %s exists\n", path)

@@ -14,9 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/engine/ssh"
 	"storebench/internal/engine/worker"
+	"storebench/internal/text/cmderr"
 )
 
 // sshFlags say how storebench runs on other hosts.
@@ -29,10 +31,10 @@ type sshFlags struct {
 const defaultSudoUser = "root"
 
 func (f *sshFlags) addTo(cmd *cobra.Command) {
-	addFlag(cmd, &f.sudo, "sudo", userName,
+	command.AddFlag(cmd, &f.sudo, "sudo", userName,
 		"on other hosts, run as root, or as USER with --sudo=USER\n. sudo must not ask for a password")
 	cmd.Flags().Lookup("sudo").NoOptDefVal = defaultSudoUser
-	addRepeatedFlag(cmd, &f.binaries, "remote-binary", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.binaries, "remote-binary", nonEmpty,
 		"copy the storebench at `PATH` to the hosts of its platform, instead of this program")
 }
 
@@ -54,13 +56,13 @@ func (f *sshFlags) parseVolumes(cmd *cobra.Command, args []string, quiet bool) (
 		case isOnOtherHost(cmd.Context(), arg):
 			address, dir, err := ssh.Parse(arg)
 			if err != nil {
-				return nil, usagef("volume %d: %w", i+1, err)
+				return nil, cmderr.Usagef("volume %d: %w", i+1, err)
 			}
 			volumes = append(volumes, runner.OverSSH(address, dir, options))
 		case arg == "", strings.Contains(arg, "://"):
-			return nil, usagef("volume %d: expected a directory or HOST:/DIR; a running cluster must be the only argument", i+1)
+			return nil, cmderr.Usagef("volume %d: expected a directory or HOST:/DIR; a running cluster must be the only argument", i+1)
 		case f.sudo == defaultSudoUser && ssh.IsUser(arg) && !mayExist(cmd.Context(), arg):
-			return nil, usagef("volume %d does not exist; if it is the user of --sudo, write --sudo=USER", i+1)
+			return nil, cmderr.Usagef("volume %d does not exist; if it is the user of --sudo, write --sudo=USER", i+1)
 		default:
 			volumes = append(volumes, runner.Location{Dir: arg})
 		}
@@ -73,7 +75,7 @@ func (f *sshFlags) parseVolumes(cmd *cobra.Command, args []string, quiet bool) (
 
 // rejectSSHFlags returns a usage error if a flag for other hosts was given.
 func rejectSSHFlags(cmd *cobra.Command) error {
-	return failIfGiven(cmd, "applies only to a directory on another host, such as HOST:/DIR", "sudo", "remote-binary")
+	return command.FailIfGiven(cmd, "applies only to a directory on another host, such as HOST:/DIR", "sudo", "remote-binary")
 }
 
 // namesVolumes reports whether args are several volumes, or one on another host.
@@ -109,9 +111,9 @@ func (f *sshFlags) options(cmd *cobra.Command, quiet bool) (runner.SSHOptions, e
 		case err != nil:
 			return options, worker.CommandError(cmd.Context(), err)
 		case platform.OS != "linux":
-			return options, usagef("--remote-binary %s is for %s, and the hosts must run Linux", path, platform)
+			return options, cmderr.Usagef("--remote-binary %s is for %s, and the hosts must run Linux", path, platform)
 		case options.Binaries[platform] != "":
-			return options, usagef("--remote-binary names two builds for %s", platform)
+			return options, cmderr.Usagef("--remote-binary names two builds for %s", platform)
 		}
 		options.Binaries[platform] = path
 	}
@@ -128,7 +130,7 @@ var platformTask = worker.Define("read-platform", func(ctx context.Context, path
 	worker.ExitOnCancel(ctx)
 	platform, err := ssh.PlatformOf(path)
 	if err != nil {
-		return usagef("--remote-binary must be an unpacked storebench: %w", err)
+		return cmderr.Usagef("--remote-binary must be an unpacked storebench: %w", err)
 	}
 	out.Send(platform)
 	return nil

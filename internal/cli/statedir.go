@@ -9,7 +9,9 @@ import (
 	"runtime"
 	"time"
 
+	"storebench/internal/command"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
@@ -41,7 +43,7 @@ func saveForReport(ctx context.Context, file results.File, announce bool) {
 	case errors.Is(err, errNoHome):
 		// This is normal in a container, so nothing is printed.
 	case err != nil:
-		fmt.Fprintf(os.Stderr, "storebench: cannot save the result for storebench report: %s\n", errorText(err))
+		fmt.Fprintf(os.Stderr, "storebench: cannot save the result for storebench report: %s\n", command.ErrorText(err))
 	case announce:
 		fmt.Fprintln(os.Stderr, "Result saved. Details:", escape.Terminal(escape.ShellJoin("storebench", "report", "-v", path)))
 	}
@@ -54,7 +56,7 @@ func saveInStateDir(ctx context.Context, result results.File) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, result.Recording().ID+".json.zst")
-	return path, saveRun(ctx, path, result)
+	return path, command.SaveRun(ctx, path, result)
 }
 
 // latestRunPath returns the result file in runsDir that was saved last. It also looks in the subdirectories, where
@@ -64,7 +66,7 @@ func latestRunPath() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	paths, err := new(resultFinder).below(dir)
+	paths, err := new(command.ResultFinder).Below(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", err
 	}
@@ -82,7 +84,7 @@ func latestRunPath() (string, error) {
 		}
 	}
 	if latest == "" {
-		return "", usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
+		return "", cmderr.Usagef("no saved runs in %s: pass a result file, or run storebench check DIR first", dir)
 	}
 	return latest, nil
 }

@@ -3,39 +3,15 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"runtime"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/nats/natsfs"
-	"storebench/internal/results"
+	"storebench/internal/command"
 )
-
-// toolInfo returns the name and versions of this program.
-func toolInfo() results.Tool {
-	info, _ := debug.ReadBuildInfo()
-	return results.Tool{
-		Name:       "storebench",
-		Version:    buildVersion(info),
-		NATSServer: natsfs.LinkedVersion,
-		NATSFork:   natsfs.Fork(),
-		Go:         runtime.Version(),
-	}
-}
-
-// buildVersion returns the version that Go derived from the git tag or commit, or else "devel".
-func buildVersion(info *debug.BuildInfo) string {
-	// Go reports "(devel)" for go run, and for a build with -buildvcs=false.
-	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" {
-		return "devel"
-	}
-	return info.Main.Version
-}
 
 // versionText returns the output of --version.
 func versionText() string {
-	t := toolInfo()
+	t := command.ToolInfo()
 	return fmt.Sprintf("storebench %s (nats-server %s, %s)\n", t.Version, t.NATSCode(), t.Go)
 }
 
@@ -56,7 +32,7 @@ func newVersion() *cobra.Command {
 
 func (f *versionFlags) run(cmd *cobra.Command, _ []string) error {
 	if f.json {
-		return json.NewEncoder(cmd.OutOrStdout()).Encode(toolInfo())
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(command.ToolInfo())
 	}
 	_, err := fmt.Fprint(cmd.OutOrStdout(), versionText())
 	return err

@@ -3,6 +3,8 @@ package cli
 import (
 	"runtime/debug"
 	"testing"
+
+	"storebench/internal/command"
 )
 
 func TestBuildVersion(t *testing.T) {
@@ -19,7 +21,7 @@ func TestBuildVersion(t *testing.T) {
 		"go test":           {built(""), "devel"},
 		"no build info":     {nil, "devel"},
 	} {
-		if got := buildVersion(test.info); got != test.want {
+		if got := command.BuildVersion(test.info); got != test.want {
 			t.Errorf("%s: buildVersion() = %q, want %q", name, got, test.want)
 		}
 	}

@@ -7,9 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/volumetype"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
@@ -21,13 +23,13 @@ type volumeTypeFlags struct {
 }
 
 func (f *volumeTypeFlags) addTo(cmd *cobra.Command) {
-	addFlag(cmd, &f.name, "volume-type", volumeTypeName, "cloud volume `TYPE`, such as gp2 or gp3\n"+
+	command.AddFlag(cmd, &f.name, "volume-type", volumeTypeName, "cloud volume `TYPE`, such as gp2 or gp3\n"+
 		", or "+results.OtherVolumeType+". The verdict then counts only the IOPS and throughput that this type "+
 		"sustains without burst credits")
-	addFlag(cmd, &f.size, "volume-size", storageSize,
+	command.AddFlag(cmd, &f.size, "volume-size", command.StorageSize,
 		"`SIZE` of the real volume, if the tested one only stands in for it. It determines the free space, and the "+
 			"limits of --volume-type (default: the size of the file system)")
-	addFlag(cmd, &f.instance, "instance-type", instanceTypeName,
+	command.AddFlag(cmd, &f.instance, "instance-type", instanceTypeName,
 		"cloud instance `TYPE`, such as m6i.large or D2s_v5\n"+
 			", n2-standard-4, or "+results.OtherInstanceType+". The verdict then counts only the IOPS and throughput that "+
 			"this machine sustains on its network disks without burst credits")
@@ -66,7 +68,7 @@ func checkSameVendor(volumeType, instanceType string) error {
 	if unknownErr != nil || !listed || t.Vendor == instance.Vendor {
 		return nil
 	}
-	return usagef("%s is a volume type of %s, but %s is an instance type of %s: change --volume-type or --instance-type",
+	return cmderr.Usagef("%s is a volume type of %s, but %s is an instance type of %s: change --volume-type or --instance-type",
 		t.Name, t.Vendor, instance.Name, instance.Vendor)
 }
 
@@ -80,7 +82,7 @@ func (f *volumeTypeFlags) validate() error {
 		return nil
 	}
 	if _, err := t.At(int64(f.size)); err != nil {
-		return usagef("--volume-size: %w", err)
+		return cmderr.Usagef("--volume-size: %w", err)
 	}
 	return nil
 }
@@ -88,7 +90,7 @@ func (f *volumeTypeFlags) validate() error {
 // givenVolume returns the volume that the flags describe when there is none to measure, or a usage error.
 func (f *volumeTypeFlags) givenVolume() (capacity.GivenVolume, error) {
 	if f.name != "" && f.size == 0 {
-		return capacity.GivenVolume{}, usagef("--volume-type needs --volume-size, because --requirements measures no volume")
+		return capacity.GivenVolume{}, cmderr.Usagef("--volume-type needs --volume-size, because --requirements measures no volume")
 	}
 	t, _ := volumetype.Find(f.name) // the zero value without a type, or for results.OtherVolumeType
 	volume := capacity.GivenVolume{Type: t, Size: f.size}
@@ -104,7 +106,7 @@ func (f *volumeTypeFlags) applyTo(file results.File) error {
 		return nil
 	}
 	if file.Bench != nil || file.Runs()[0].ChecksCluster() {
-		return usagef("--volume-type, --volume-size and --instance-type apply only to the check or the plan of a volume")
+		return cmderr.Usagef("--volume-type, --volume-size and --instance-type apply only to the check or the plan of a volume")
 	}
 	for _, run := range file.Runs() {
 		run.GivenInstanceType = cmp.Or(f.instance, run.GivenInstanceType)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/system"
@@ -17,16 +18,16 @@ const heavyWorkload = "--rate 10k --size 4KiB --streams 6 --consumers 20 --strea
 func TestRequirementsOnAnInstance(t *testing.T) {
 	const p30 = " --volume-type premium-ssd --volume-size 1TiB"
 	for flags, want := range map[string]int{
-		p30:                                          exitPass,
-		p30 + " --instance-type other":               exitPass,
-		p30 + " --instance-type D8s_v5":              exitPass,
-		p30 + " --instance-type M8ms":                exitFail, // 125 MB/s
-		" --instance-type M8ms":                      exitFail,
-		" --instance-type m6i.large":                 exitFail,
-		" --instance-type n2-standard-4":             exitPass,
-		" --volume-size 1TiB --instance-type M8ms":   exitFail,
-		" --volume-size 1TiB --instance-type D8s_v5": exitPass,
-		" --volume-size 1TiB --volume-type gp3-provisioned --instance-type m6i.large": exitFail,
+		p30:                                          command.ExitPass,
+		p30 + " --instance-type other":               command.ExitPass,
+		p30 + " --instance-type D8s_v5":              command.ExitPass,
+		p30 + " --instance-type M8ms":                command.ExitFail, // 125 MB/s
+		" --instance-type M8ms":                      command.ExitFail,
+		" --instance-type m6i.large":                 command.ExitFail,
+		" --instance-type n2-standard-4":             command.ExitPass,
+		" --volume-size 1TiB --instance-type M8ms":   command.ExitFail,
+		" --volume-size 1TiB --instance-type D8s_v5": command.ExitPass,
+		" --volume-size 1TiB --volume-type gp3-provisioned --instance-type m6i.large": command.ExitFail,
 	} {
 		r, code := planWith(t, heavyWorkload+flags)
 		if code != want {
@@ -36,7 +37,7 @@ func TestRequirementsOnAnInstance(t *testing.T) {
 			continue
 		}
 		sufficient := r.With(capacity.Recommended, capacity.Alternative, capacity.Oversized)
-		if (len(sufficient) > 0) != (want == exitPass) {
+		if (len(sufficient) > 0) != (want == command.ExitPass) {
 			t.Errorf("%s: these volumes suffice: %+v", flags, sufficient)
 		}
 		for _, v := range r.Volumes {
@@ -45,7 +46,7 @@ func TestRequirementsOnAnInstance(t *testing.T) {
 			}
 		}
 		text, _ := executeRoot(t, strings.Fields("plan --requirements -q "+heavyWorkload+flags)...) // the code was tested above
-		if blamed := strings.Contains(text, r.Instance.Name+" instance"); blamed != (want == exitFail) {
+		if blamed := strings.Contains(text, r.Instance.Name+" instance"); blamed != (want == command.ExitFail) {
 			t.Errorf("%s: the answer is %s", flags, text)
 		}
 	}
@@ -54,7 +55,7 @@ func TestRequirementsOnAnInstance(t *testing.T) {
 func TestSlowVolumeIsNotBlamedOnItsInstance(t *testing.T) {
 	args := "plan --requirements " + heavyWorkload + " --volume-type gp3 --volume-size 1TiB --instance-type m6i.8xlarge"
 	text, err := executeRoot(t, strings.Fields(args)...)
-	if exitCode(err) != exitFail || !strings.Contains(text, "This gp3 volume") {
+	if command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "This gp3 volume") {
 		t.Errorf("%v: %s", err, text)
 	}
 }
@@ -99,16 +100,16 @@ func TestReportOnAnAzureMachine(t *testing.T) {
 		path, flags string
 		want        int
 	}{
-		{small, "", exitInconclusive},
-		{small, "--volume-type premium-ssd", exitInconclusive},
-		{small, "--volume-type premium-ssd --instance-type b2s", exitFail},
-		{small, "--volume-type premium-ssd --instance-type D2s_v5", exitPass},
-		{small, "--volume-type premium-ssd --instance-type other", exitPass},
-		{small, "--volume-type other", exitPass},
-		{savedOnAzure(t, 32), "--volume-type premium-ssd", exitPass},
+		{small, "", command.ExitInconclusive},
+		{small, "--volume-type premium-ssd", command.ExitInconclusive},
+		{small, "--volume-type premium-ssd --instance-type b2s", command.ExitFail},
+		{small, "--volume-type premium-ssd --instance-type D2s_v5", command.ExitPass},
+		{small, "--volume-type premium-ssd --instance-type other", command.ExitPass},
+		{small, "--volume-type other", command.ExitPass},
+		{savedOnAzure(t, 32), "--volume-type premium-ssd", command.ExitPass},
 	} {
 		out, err := executeRoot(t, append([]string{"report", "-q", tt.path}, strings.Fields(tt.flags)...)...)
-		if code := exitCode(err); code != tt.want {
+		if code := command.ExitCode(err); code != tt.want {
 			t.Errorf("%q: exit code %d, want %d: %s", tt.flags, code, tt.want, out)
 		}
 	}
@@ -120,16 +121,16 @@ func TestInstanceTypeIsSavedAndCanBeChanged(t *testing.T) {
 		flags string
 		want  int
 	}{
-		{"--volume-type premium-ssd --instance-type B2s", exitFail},
-		{"", exitFail},
-		{"--volume-size 2TiB", exitFail},
-		{"--instance-type other", exitPass},
-		{"", exitPass},
-		{"--instance-type m6i.large", exitUsage}, // the saved volume type is Azure's
+		{"--volume-type premium-ssd --instance-type B2s", command.ExitFail},
+		{"", command.ExitFail},
+		{"--volume-size 2TiB", command.ExitFail},
+		{"--instance-type other", command.ExitPass},
+		{"", command.ExitPass},
+		{"--instance-type m6i.large", command.ExitUsage}, // the saved volume type is Azure's
 	} {
 		next := filepath.Join(t.TempDir(), "run.json")
 		out, err := executeRoot(t, append([]string{"report", path, "-o", "json=" + next}, strings.Fields(step.flags)...)...)
-		if code := exitCode(err); code != step.want {
+		if code := command.ExitCode(err); code != step.want {
 			t.Fatalf("%q: exit code %d, want %d: %v %s", step.flags, code, step.want, err, out)
 		}
 		path = next
@@ -153,7 +154,7 @@ func TestInstanceTypeIsRefused(t *testing.T) {
 		"check nats://127.0.0.1:1 --instance-type B2s":                                 "--instance-type",
 	} {
 		_, err := executeRoot(t, strings.Fields(args)...)
-		if exitCode(err) != exitUsage || !strings.Contains(err.Error(), want) {
+		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", args, err, want)
 		}
 	}

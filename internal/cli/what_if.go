@@ -6,22 +6,24 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine"
 	"storebench/internal/profiles"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/text/cmderr"
 )
 
 // isResultName reports whether the argument of plan names a saved run. Only its name decides, because a directory may
 // be on a volume that hangs.
 func isResultName(arg string) bool {
-	return slices.ContainsFunc(resultExtensions, func(extension string) bool { return strings.HasSuffix(arg, extension) })
+	return slices.ContainsFunc(command.ResultExtensions, func(extension string) bool { return strings.HasSuffix(arg, extension) })
 }
 
 // answerWhatIf implements plan RUN: it prints whether the volumes of a saved check could take the load of the flags.
 func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results.Growth) error {
-	err := failIfGiven(cmd, "has no effect with a saved run, for which plan measures nothing",
+	err := command.FailIfGiven(cmd, "has no effect with a saved run, for which plan measures nothing",
 		"requirements", "duration", "compare-sync", "nats-server", "memory-dir", "min-free", "label")
 	if err != nil {
 		return err
@@ -46,25 +48,25 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 		Workload: load, Thresholds: thresholds, Growth: growth, HostMemory: req.Host.UsableMemory(),
 	}, req.Assumptions)
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	answer.Command = req.Command
-	f.out.inputs = append(f.out.inputs, path)
-	if err := f.out.prepare(cmd.Context()); err != nil {
+	f.out.Inputs = append(f.out.Inputs, path)
+	if err := f.out.Prepare(cmd.Context()); err != nil {
 		return err
 	}
-	return f.out.conclude(cmd, answer)
+	return f.out.Conclude(cmd, answer)
 }
 
 // readCheck returns the check of a volume in a result file, with the types that the flags name.
 func (f *planFlags) readCheck(cmd *cobra.Command, path string) (*results.Check, error) {
-	file, err := readResult(cmd.Context(), path)
+	file, err := command.ReadResult(cmd.Context(), path)
 	if err != nil {
 		return nil, err
 	}
 	runs := file.Runs()
 	if len(runs) == 0 || runs[0].ChecksCluster() {
-		return nil, usagef("%s has not measured the capacity of a volume: pass the result of check DIR or plan DIR", path)
+		return nil, cmderr.Usagef("%s has not measured the capacity of a volume: pass the result of check DIR or plan DIR", path)
 	}
 	if err := f.volumeType.applyTo(file); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"storebench/internal/command"
 	"storebench/internal/report"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
@@ -32,7 +33,7 @@ func savedRun(name string) string {
 func askWhatIf(t *testing.T, run, flags string) (text string, code int) {
 	t.Helper()
 	out, err := executeRoot(t, append([]string{"plan", savedRun(run)}, strings.Fields(flags)...)...)
-	return strings.Join(strings.Fields(out+errorText(err)), " "), exitCode(err)
+	return strings.Join(strings.Fields(out+command.ErrorText(err)), " "), command.ExitCode(err)
 }
 
 func whatIfJSON(t *testing.T, run, flags string) (answer whatIfAnswer) {
@@ -52,37 +53,37 @@ func TestWhatIf(t *testing.T) {
 		code       int
 		says       string
 	}{
-		{"capacity", "", exitPass, "SUFFICES By the model"},
-		{"capacity", "--rate 3k", exitPass, "Checked 1,000 msg/s of 1 KiB, 4 streams (R3), 43 consumers What if 3,000 msg/s"},
-		{"capacity", "--consumers 300", exitFail, "runs out of IOPS"},
-		{"capacity", "--rate 3k --sync always", exitFail, "a volume with 19,400 IOPS and 154 MB/s"},
-		{"capacity", "--streams 32", exitFail, "When a server is replaced"},
-		{"capacity", "--streams 32 --threshold replacement_wait<10s --consumers 32", exitPass, "acks wait up to"},
-		{"capacity", "--stored 1TiB", exitFail, "runs out of space"},
-		{"capacity", "--stored 1GB --memory-limit 512MiB", exitFail, "too little memory"},
-		{"capacity", "--volume-type gp2 --volume-size 10GiB", exitFail, "runs out of IOPS"},
-		{"capacity", "--growth 30%", exitPass, "RUNS OUT By the model, this volume can take that load. It runs out of"},
-		{"capacity", "--growth 30% --fail-on warn", exitFail, "in month"},
-		{"capacity", "--threshold fsync.p50<1ms", exitFail, "your threshold fsync.p50"},
-		{"capacity", "--threshold publish_ack.p99<1s", exitInconclusive, "does not cover your threshold"},
-		{"check", "--rate 1M", exitInconclusive, "the volume may be faster"},
-		{"check", "--rate 1M --stored 100TiB", exitFail, "runs out of space"},
-		{"slow", "--consumers 10 --streams 2", exitInconclusive, "ended at its first failure"},
-		{"verdicts/stall-hides-fall", "", exitInconclusive, "at its slowest"},
-		{"capacity", "--memory-limit 256MiB", exitPass, "WARN By the model, this volume can take that load. Also A new server may have"},
-		{"pool", "--rate 10", exitFail, "the slowest volume"},
-		{"corpus/tmpfs", "--rate 1", exitFail, "can lose acknowledged writes"},
-		{"corpus/stall-5s", "--rate 1", exitFail, "stalled"},
-		{"corpus/hang", "--rate 1", exitFail, "hung"},
-		{"corpus/io-error", "--rate 1", exitFail, "I/O error"},
-		{"corpus/fsync-300ms", "--rate 1", exitFail, "slow fsyncs"},
-		{"corpus/noop-fsync", "--rate 1", exitInconclusive, "ignore fsync"},
-		{"corpus/fsync-15ms", "--rate 10 --fail-on warn", exitFail, "Also This volume has slow fsyncs"},
-		{"verdicts/unknown-type", "--rate 10", exitInconclusive, "--volume-type"},
-		{"released/bench", "", exitUsage, "has not measured the capacity"},
-		{"released/cluster", "", exitUsage, "has not measured the capacity"},
-		{"check", "--duration 1m", exitUsage, "no effect with a saved run"},
-		{"check", "--requirements", exitUsage, "no effect with a saved run"},
+		{"capacity", "", command.ExitPass, "SUFFICES By the model"},
+		{"capacity", "--rate 3k", command.ExitPass, "Checked 1,000 msg/s of 1 KiB, 4 streams (R3), 43 consumers What if 3,000 msg/s"},
+		{"capacity", "--consumers 300", command.ExitFail, "runs out of IOPS"},
+		{"capacity", "--rate 3k --sync always", command.ExitFail, "a volume with 19,400 IOPS and 154 MB/s"},
+		{"capacity", "--streams 32", command.ExitFail, "When a server is replaced"},
+		{"capacity", "--streams 32 --threshold replacement_wait<10s --consumers 32", command.ExitPass, "acks wait up to"},
+		{"capacity", "--stored 1TiB", command.ExitFail, "runs out of space"},
+		{"capacity", "--stored 1GB --memory-limit 512MiB", command.ExitFail, "too little memory"},
+		{"capacity", "--volume-type gp2 --volume-size 10GiB", command.ExitFail, "runs out of IOPS"},
+		{"capacity", "--growth 30%", command.ExitPass, "RUNS OUT By the model, this volume can take that load. It runs out of"},
+		{"capacity", "--growth 30% --fail-on warn", command.ExitFail, "in month"},
+		{"capacity", "--threshold fsync.p50<1ms", command.ExitFail, "your threshold fsync.p50"},
+		{"capacity", "--threshold publish_ack.p99<1s", command.ExitInconclusive, "does not cover your threshold"},
+		{"check", "--rate 1M", command.ExitInconclusive, "the volume may be faster"},
+		{"check", "--rate 1M --stored 100TiB", command.ExitFail, "runs out of space"},
+		{"slow", "--consumers 10 --streams 2", command.ExitInconclusive, "ended at its first failure"},
+		{"verdicts/stall-hides-fall", "", command.ExitInconclusive, "at its slowest"},
+		{"capacity", "--memory-limit 256MiB", command.ExitPass, "WARN By the model, this volume can take that load. Also A new server may have"},
+		{"pool", "--rate 10", command.ExitFail, "the slowest volume"},
+		{"corpus/tmpfs", "--rate 1", command.ExitFail, "can lose acknowledged writes"},
+		{"corpus/stall-5s", "--rate 1", command.ExitFail, "stalled"},
+		{"corpus/hang", "--rate 1", command.ExitFail, "hung"},
+		{"corpus/io-error", "--rate 1", command.ExitFail, "I/O error"},
+		{"corpus/fsync-300ms", "--rate 1", command.ExitFail, "slow fsyncs"},
+		{"corpus/noop-fsync", "--rate 1", command.ExitInconclusive, "ignore fsync"},
+		{"corpus/fsync-15ms", "--rate 10 --fail-on warn", command.ExitFail, "Also This volume has slow fsyncs"},
+		{"verdicts/unknown-type", "--rate 10", command.ExitInconclusive, "--volume-type"},
+		{"released/bench", "", command.ExitUsage, "has not measured the capacity"},
+		{"released/cluster", "", command.ExitUsage, "has not measured the capacity"},
+		{"check", "--duration 1m", command.ExitUsage, "no effect with a saved run"},
+		{"check", "--requirements", command.ExitUsage, "no effect with a saved run"},
 	} {
 		if text, code := askWhatIf(t, tt.run, tt.flags); code != tt.code || !strings.Contains(text, tt.says) {
 			t.Errorf("%s %s: exit code %d, want %d and %q:\n%s", tt.run, tt.flags, code, tt.code, tt.says, text)
@@ -115,7 +116,7 @@ func TestWhatIfNeverApprovesARejectedLoad(t *testing.T) {
 func lacksOnlyCPUs(t *testing.T, file string) bool {
 	t.Helper()
 	text, err := executeRoot(t, "report", file, "-q")
-	return exitCode(err) == exitInconclusive && strings.Contains(text, "could run only a part of the workload")
+	return command.ExitCode(err) == command.ExitInconclusive && strings.Contains(text, "could run only a part of the workload")
 }
 
 func TestWhatIfOfMoreLoadIsNeverBetter(t *testing.T) {
@@ -156,7 +157,7 @@ func TestWhatIfWritesEveryFormat(t *testing.T) {
 	}
 	for _, format := range report.PlanFormats {
 		text, code := askWhatIf(t, "capacity", "--rate 3k --sync always -o "+format)
-		if code != exitFail || want[format] == "" || !strings.Contains(text, want[format]) {
+		if code != command.ExitFail || want[format] == "" || !strings.Contains(text, want[format]) {
 			t.Errorf("%s: exit code %d, want 3 and %q:\n%s", format, code, want[format], text)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/discover"
 	"storebench/internal/engine/worker"
 	"storebench/internal/nats/config"
@@ -34,7 +35,7 @@ type groupFlag struct {
 }
 
 // fieldFlag returns a flag that parses its text into one field of a stream group. field selects that field.
-func fieldFlag[T any](name string, parse parser[T], field func(*streamGroup) *T, usage string) groupFlag {
+func fieldFlag[T any](name string, parse command.Parser[T], field func(*streamGroup) *T, usage string) groupFlag {
 	return groupFlag{
 		name:  name,
 		usage: usage,
@@ -73,7 +74,7 @@ var groupFlags = []groupFlag{
 		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
 	fieldFlag("replicas", wholeNumber(1, workload.MaxReplicas), func(g *streamGroup) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
-	fieldFlag("stored", storageSize, func(g *streamGroup) *units.Size { return &g.Stored },
+	fieldFlag("stored", command.StorageSize, func(g *streamGroup) *units.Size { return &g.Stored },
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
 	fieldFlag("keys", wholeNumber(1, workload.MaxKeys), func(g *streamGroup) *int { return &g.Keys },
 		"`N` keys over all KV buckets\n or streams, each with one value unless --kind or --stream-config specifies "+
@@ -82,7 +83,7 @@ var groupFlags = []groupFlag{
 		"rate at which messages are deleted and securely erased, in `MSG/S` over all streams. It cannot exceed --rate").asRare(),
 	fieldFlag("atomic-batch", wholeNumber(1, workload.MaxAtomicBatch),
 		func(g *streamGroup) *int { return &g.AtomicBatch }, "publish in atomic batches of `N` messages").asRare(),
-	fieldFlag("compression", oneOf(workload.CompressionNone, workload.CompressionS2),
+	fieldFlag("compression", command.OneOf(workload.CompressionNone, workload.CompressionS2),
 		func(g *streamGroup) *string { return &g.Config.Compression },
 		"stream compression `MODE`: none or s2").asRare(),
 }
@@ -101,7 +102,7 @@ func singleGroupFlagNames() []string {
 
 // setKind parses --kind. A change of kind resets the retention, the consumer settings and the number of keys.
 func setKind(g *streamGroup, text string) error {
-	parseKind := oneOf(workload.KindStream, workload.KindWorkQueue, workload.KindInterest, workload.KindKV)
+	parseKind := command.OneOf(workload.KindStream, workload.KindWorkQueue, workload.KindInterest, workload.KindKV)
 	kind, err := parseKind(text)
 	if err != nil {
 		return err
@@ -130,7 +131,7 @@ func settingsFlag(noun string, schema workload.Schema, example string) groupFlag
 			if err != nil {
 				return err
 			}
-			if err := checkUnit(settings["max_bytes"]); err != nil && noun == "stream" {
+			if err := command.CheckUnit(settings["max_bytes"]); err != nil && noun == "stream" {
 				return fmt.Errorf("max_bytes: %w", err)
 			}
 			return schema.Apply(g, settings)
@@ -174,7 +175,7 @@ func (f *workloadFlags) addGroupFlagsExcept(cmd *cobra.Command, except ...string
 			continue
 		}
 		record := func(text string) error { return f.recordGroupFlag(flag, text) }
-		cmd.Flags().Var(&parsedValue{set: record}, flag.name, flag.usage)
+		cmd.Flags().Var(&command.ParsedValue{Parse: record}, flag.name, flag.usage)
 		if flag.rare {
 			markRare(cmd, flag.name)
 		}
@@ -196,32 +197,32 @@ func (f *workloadFlags) recordGroupFlag(flag groupFlag, text string) error {
 // addVersionAndSync adds --server-version and --sync. bench shares these two, but has lists of its own for
 // the cipher and the I/O semaphore.
 func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
-	addFlag(cmd, &f.version, "server-version", serverVersion, "use the defaults of nats-server `VERSION` (2.10+)")
-	addFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default, always or a duration")
+	command.AddFlag(cmd, &f.version, "server-version", serverVersion, "use the defaults of nats-server `VERSION` (2.10+)")
+	command.AddFlag(cmd, &f.sync, "sync", syncInterval, "sync_interval `MODE`: default, always or a duration")
 }
 
 // addTo adds all workload and server flags to cmd.
 func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	f.addGroupFlagsExcept(cmd)
 	f.addVersionAndSync(cmd)
-	addRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
 		"read the workload from definitions or a cluster\n. `SOURCE` is a file, a directory or - with NACK resources or "+
 			"configurations of the nats CLI; a file from /jsz, nats stream info --json or nats consumer info --json; "+
 			"or nats://HOST, a nats CLI context or a monitoring port (nats-0:8222)")
-	addFlag(cmd, &f.servers, "servers", wholeNumber(1, workload.MaxServers),
+	command.AddFlag(cmd, &f.servers, "servers", wholeNumber(1, workload.MaxServers),
 		"spread the streams over a cluster of `N` servers\n. The workload is then that of the busiest server while another "+
 			"is down (default: the servers that --workload-from shows, or else one server holds all streams)")
-	addFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
-	addFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
+	command.AddFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
+	command.AddFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
 		"read the server settings from this nats.conf\n. If DIR is omitted, the store_dir in `FILE` is used")
-	addFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
-	addFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
+	command.AddFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
+	command.AddFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
 		fmt.Sprintf("max_concurrent_io `SIZE`, %d to %d (default %d)",
 			upstream.MinConcurrentIO, upstream.MaxConcurrentIO, upstream.DefaultConcurrentIO))
-	addFlag(cmd, &f.memory, "memory-limit", storageSize, "memory available to nats-server, such as 8GiB"+
+	command.AddFlag(cmd, &f.memory, "memory-limit", command.StorageSize, "memory available to nats-server, such as 8GiB"+
 		"\n, used to estimate cache hits (default: this machine's memory). If you set it, the verdict also "+
 		"requires that a server can run and catch up in `SIZE`")
-	addFlag(cmd, &f.goMemLimit, "gomemlimit", storageSize, "the servers' GOMEMLIMIT `SIZE`, if you set one"+
+	command.AddFlag(cmd, &f.goMemLimit, "gomemlimit", command.StorageSize, "the servers' GOMEMLIMIT `SIZE`, if you set one"+
 		"\n. A server needs less memory if that is at most 90% of --memory-limit")
 	markRare(cmd, "gomemlimit")
 	markRare(cmd, "creds")
@@ -246,7 +247,7 @@ func (f *workloadFlags) apply(
 ) (extras workloadExtras, err error) {
 	credsAreUsed := forCluster || f.from.IsURL()
 	if f.from.Creds != "" && !credsAreUsed {
-		return extras, usagef("--creds requires --workload-from nats://HOST")
+		return extras, cmderr.Usagef("--creds requires --workload-from nats://HOST")
 	}
 
 	// The streams.
@@ -312,7 +313,7 @@ func (f *workloadFlags) apply(
 	}
 	unused, err := f.assumeUnused(w, found.Allowances)
 	extras.assumptions = append(extras.assumptions, unused...)
-	return extras, asUsage(err)
+	return extras, cmderr.AsUsage(err)
 }
 
 // applyCluster sets the size of the cluster of w, and whether its streams are only a part of that cluster's. It runs
@@ -328,7 +329,7 @@ func (f *workloadFlags) applyCluster(w *workload.Workload, found discover.Found,
 	if !forCluster {
 		for _, g := range w.Streams {
 			if f.volumes > 0 && g.Replicas > f.volumes {
-				return usagef("streams with %d replicas need %[1]d servers: give a volume for each of them, or only one volume", g.Replicas)
+				return cmderr.Usagef("streams with %d replicas need %[1]d servers: give a volume for each of them, or only one volume", g.Replicas)
 			}
 		}
 		known := cmp.Or(f.servers, found.ClusterSize, w.Servers)
@@ -339,7 +340,7 @@ func (f *workloadFlags) applyCluster(w *workload.Workload, found discover.Found,
 		return nil
 	}
 	if f.servers > 0 || w.Servers > 0 && !hasLayout {
-		return usagef("a running cluster places the streams itself: remove --servers, or servers from the profile")
+		return cmderr.Usagef("a running cluster places the streams itself: remove --servers, or servers from the profile")
 	}
 	w.Servers = 0
 	for i := range w.Streams {
@@ -391,7 +392,7 @@ func (f *workloadFlags) checkConsistent(w *workload.Workload) error {
 	problems := w.Validate()
 	mustBeValid := w.Rate() > 0 || !f.draft // a draft without a rate is not yet a valid workload
 	if len(problems) > 0 && mustBeValid {
-		return usagef("%s", problems[0].Reason)
+		return cmderr.Usagef("%s", problems[0].Reason)
 	}
 	return nil
 }
@@ -403,15 +404,15 @@ func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload
 		if f.given("rate") {
 			total, err := messageRate(f.groupValues["rate"])
 			if err != nil {
-				return usagef("--rate: %w", err)
+				return cmderr.Usagef("--rate: %w", err)
 			}
 			w.SetRate(total)
 		}
-		return failIfGiven(cmd, "describes a single group of streams, "+advice, singleGroupFlagNames()...)
+		return command.FailIfGiven(cmd, "describes a single group of streams, "+advice, singleGroupFlagNames()...)
 	}
 	g := &w.Streams[0]
 	if len(g.Consumers) > 1 {
-		err := failIfGiven(cmd, "describes a single group of consumers, "+advice,
+		err := command.FailIfGiven(cmd, "describes a single group of consumers, "+advice,
 			"kind", "consumers", "fanout", "consumer-config")
 		if err != nil {
 			return err
@@ -420,7 +421,7 @@ func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload
 	for _, flag := range groupFlags {
 		if text := f.groupValues[flag.name]; text != "" {
 			if err := flag.set(g, text); err != nil {
-				return usagef("--%s: %w", flag.name, err)
+				return cmderr.Usagef("--%s: %w", flag.name, err)
 			}
 		}
 	}
@@ -432,7 +433,7 @@ func (f *workloadFlags) applyGroupFlags(cmd *cobra.Command, w *workload.Workload
 		g.Config.MaxMsgsPerSubject = 1
 	}
 	if g.ConsumerCount() == 0 {
-		return failIfGiven(cmd, "needs consumers, and there are none", "fanout", "consumer-config")
+		return command.FailIfGiven(cmd, "needs consumers, and there are none", "fanout", "consumer-config")
 	}
 	return nil
 }
@@ -477,7 +478,7 @@ func (f *workloadFlags) applyServer(s *workload.Server, found discover.Server, c
 func (f *workloadFlags) applyConfig(s *workload.Server, conf *config.Config) error {
 	setsSemaphore := conf.MaxConcurrentIO > 0 && f.semaphore == 0
 	if setsSemaphore && s.Version != "" && !natsfs.HasMaxConcurrentIO(s.Version) {
-		return usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that "+
+		return cmderr.Usagef("%s sets max_concurrent_io, which nats-server %s does not support: specify the version that "+
 			"uses this file (2.12.14, 2.14.4, 2.15 or newer), or omit the file", cmp.Or(f.natsConfig, "the chart's nats.conf"), s.Version)
 	}
 	s.Cipher = string(conf.Cipher)
@@ -502,7 +503,7 @@ func sendServerConfig(ctx context.Context, name string, out worker.Out[config.Co
 	worker.ExitOnCancel(ctx)
 	conf, err := config.ReadPipe(name)
 	out.Send(conf) // its notes are printed even after an error
-	return asUsage(err)
+	return cmderr.AsUsage(err)
 }
 
 // readServerConfig parses a nats-server configuration file. A worker reads the file, unless it is a
@@ -513,7 +514,7 @@ func readServerConfig(ctx context.Context, name string) (config.Config, error) {
 		err := cmderr.Interruptible(ctx, func() error {
 			conf, err := config.ReadPipe(name)
 			read <- conf
-			return asUsage(err)
+			return cmderr.AsUsage(err)
 		})
 		if errors.Is(err, cmderr.ErrInterrupted) {
 			return config.Config{}, err
@@ -545,7 +546,7 @@ func (f *workloadFlags) readConfig(
 	}
 	hasBothFlags := f.sync != nil && f.cipher != ""
 	if conf.UnreadInclude != "" && !hasBothFlags {
-		return nil, usagef("%s; it could replace the jetstream block: use --nats-config with a file whose includes "+
+		return nil, cmderr.Usagef("%s; it could replace the jetstream block: use --nats-config with a file whose includes "+
 			"can be read, or give both --sync and --cipher", conf.UnreadInclude)
 	}
 	extras.conf = conf

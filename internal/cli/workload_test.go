@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"storebench/internal/command"
 	"storebench/internal/discover"
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
@@ -102,37 +103,37 @@ func TestWorkloadFrom(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"monitoring port", []string{port, "--cipher", "none"}, exitPass, []string{"busy: 2 streams in 1 group, 3 consumers", "limits 1GiB [{APP 500MiB map[] 0B 0B}]", counts + "505B, sync 2m, cipher \"\", version " + server.VERSION}},
-		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, exitPass, []string{counts}},
-		{"missing cipher", []string{port}, exitUsage, []string{"Add:\n  --cipher none, chacha or aes"}},
-		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, exitPass, []string{counts, "use --server-version"}},
-		{"jsz denied", []string{blockingProxy(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied (403 Forbidden)"}},
-		{"system account", []string{login("system"), "--cipher", "none"}, exitPass, []string{counts + "505B, sync 2m"}},
-		{"user account", []string{login("app"), "--nats-config", always}, exitPass, []string{"limits 0B [{ 500MiB map[] 0B 0B}]", counts + `505B, sync always, cipher "chacha"`}},
-		{"its limit beside those of a file", []string{login("app"), "--nats-config", accounts}, exitPass, []string{"[{ 500MiB map[] 0B 0B}]"}},
-		{"user account without server settings", []string{login("app")}, exitUsage, []string{"the cluster does not show everything", "--sync default or always", "--cipher none"}},
-		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, exitPass, []string{counts + `505B, sync always, cipher "aes"`}},
-		{"flags override the server", []string{port, "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, exitPass, []string{`2 streams, 3 consumers, R1, 505B, sync always, cipher "chacha"`, "semaphore 64"}},
-		{"a flag for one group", []string{"../discover/testdata/at-75s.json", "--size", "1"}, exitUsage, []string{"--size describes a single group", "at-75s.json --cipher CIPHER > mine.yaml"}},
-		{"a saved dump", []string{dump, "--cipher", "none"}, exitPass, []string{counts + "505B, sync 2m", "use --server-version"}},
-		{"a file and a server", []string{dump, "--workload-from", login("app")}, exitUsage, []string{"all existing files, or all monitoring ports"}},
-		{"several ports", []string{port, "--workload-from", blockingProxy(t, plain, "jsz"), "--cipher", "none"}, exitTool, []string{"access denied", "give their monitoring ports"}},
-		{"one server twice", []string{port, "--workload-from", "http://" + port, "--cipher", "none"}, exitPass, []string{"3 consumers, 31.3 KiB stored now\n"}},
-		{"another file", []string{creds}, exitUsage, []string{"or JSON from /jsz"}},
-		{"a token without a scheme", []string{"a/" + canary + "@localhost:1"}, exitUsage, nil},
-		{"a missing file", []string{"jsz.json"}, exitUsage, []string{"jsz.json: no such file"}},
-		{"account without streams", []string{login("empty")}, exitTool, []string{"no streams found: specify the workload with --rate"}},
-		{"unknown context", []string{"nats-0"}, exitUsage, []string{"nats-0 is neither a file nor a context of the nats CLI (use nats-0:8222 for a monitoring port"}},
-		{"wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, exitTool, []string{"refused"}},
-		{"an empty directory", []string{t.TempDir()}, exitUsage, []string{"has no definitions"}},
-		{"invalid credentials", []string{"nats://" + plain.Client, "--creds", creds}, exitTool, []string{"log in"}},
-		{"client port", []string{plain.Client}, exitTool, []string{"4222 is for clients"}},
-		{"creds without a client URL", []string{port, "--creds", "x"}, exitUsage, []string{"--creds requires --workload-from nats://HOST"}},
+		{"monitoring port", []string{port, "--cipher", "none"}, command.ExitPass, []string{"busy: 2 streams in 1 group, 3 consumers", "limits 1GiB [{APP 500MiB map[] 0B 0B}]", counts + "505B, sync 2m, cipher \"\", version " + server.VERSION}},
+		{"monitoring port with a password", []string{"http://me:" + canary + "@" + port + "/varz", "--cipher", "none"}, command.ExitPass, []string{counts}},
+		{"missing cipher", []string{port}, command.ExitUsage, []string{"Add:\n  --cipher none, chacha or aes"}},
+		{"missing version", []string{blockingProxy(t, plain, "varz"), "--cipher", "none"}, command.ExitPass, []string{counts, "use --server-version"}},
+		{"jsz denied", []string{blockingProxy(t, plain, "jsz"), "--cipher", "none"}, command.ExitTool, []string{"access denied (403 Forbidden)"}},
+		{"system account", []string{login("system"), "--cipher", "none"}, command.ExitPass, []string{counts + "505B, sync 2m"}},
+		{"user account", []string{login("app"), "--nats-config", always}, command.ExitPass, []string{"limits 0B [{ 500MiB map[] 0B 0B}]", counts + `505B, sync always, cipher "chacha"`}},
+		{"its limit beside those of a file", []string{login("app"), "--nats-config", accounts}, command.ExitPass, []string{"[{ 500MiB map[] 0B 0B}]"}},
+		{"user account without server settings", []string{login("app")}, command.ExitUsage, []string{"the cluster does not show everything", "--sync default or always", "--cipher none"}},
+		{"context", []string{context, "--sync", "always", "--cipher", "aes"}, command.ExitPass, []string{counts + `505B, sync always, cipher "aes"`}},
+		{"flags override the server", []string{port, "--sync", "always", "--cipher", "chacha", "--io-semaphore", "64"}, command.ExitPass, []string{`2 streams, 3 consumers, R1, 505B, sync always, cipher "chacha"`, "semaphore 64"}},
+		{"a flag for one group", []string{"../discover/testdata/at-75s.json", "--size", "1"}, command.ExitUsage, []string{"--size describes a single group", "at-75s.json --cipher CIPHER > mine.yaml"}},
+		{"a saved dump", []string{dump, "--cipher", "none"}, command.ExitPass, []string{counts + "505B, sync 2m", "use --server-version"}},
+		{"a file and a server", []string{dump, "--workload-from", login("app")}, command.ExitUsage, []string{"all existing files, or all monitoring ports"}},
+		{"several ports", []string{port, "--workload-from", blockingProxy(t, plain, "jsz"), "--cipher", "none"}, command.ExitTool, []string{"access denied", "give their monitoring ports"}},
+		{"one server twice", []string{port, "--workload-from", "http://" + port, "--cipher", "none"}, command.ExitPass, []string{"3 consumers, 31.3 KiB stored now\n"}},
+		{"another file", []string{creds}, command.ExitUsage, []string{"or JSON from /jsz"}},
+		{"a token without a scheme", []string{"a/" + canary + "@localhost:1"}, command.ExitUsage, nil},
+		{"a missing file", []string{"jsz.json"}, command.ExitUsage, []string{"jsz.json: no such file"}},
+		{"account without streams", []string{login("empty")}, command.ExitTool, []string{"no streams found: specify the workload with --rate"}},
+		{"unknown context", []string{"nats-0"}, command.ExitUsage, []string{"nats-0 is neither a file nor a context of the nats CLI (use nats-0:8222 for a monitoring port"}},
+		{"wrong password", []string{"nats://app:wrong-" + canary + "@" + plain.Client}, command.ExitTool, []string{"refused"}},
+		{"an empty directory", []string{t.TempDir()}, command.ExitUsage, []string{"has no definitions"}},
+		{"invalid credentials", []string{"nats://" + plain.Client, "--creds", creds}, command.ExitTool, []string{"log in"}},
+		{"client port", []string{plain.Client}, command.ExitTool, []string{"4222 is for clients"}},
+		{"creds without a client URL", []string{port, "--creds", "x"}, command.ExitUsage, []string{"--creds requires --workload-from nats://HOST"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var printed strings.Builder
 			req, err := parseCheck(t, &printed, append([]string{"--rate", "5", "--workload-from"}, test.args...)...)
-			got := printed.String() + errorText(err)
+			got := printed.String() + command.ErrorText(err)
 			if err == nil {
 				w := req.Profile.Workload
 				got += fmt.Sprintf("%d streams, %d consumers, R%d, %v, sync %v, cipher %q, version %s, semaphore %d\n%q",
@@ -140,8 +141,8 @@ func TestWorkloadFrom(t *testing.T) {
 					w.Server.Cipher, w.Server.Version, w.Server.Semaphore, req.Notes)
 				got += fmt.Sprintf("limits %v %v", w.Server.MaxFileStore, w.Accounts)
 			}
-			if exitCode(err) != test.code || strings.Contains(got, canary) {
-				t.Errorf("exit code %d, want %d and no secret:\n%s", exitCode(err), test.code, got)
+			if command.ExitCode(err) != test.code || strings.Contains(got, canary) {
+				t.Errorf("exit code %d, want %d and no secret:\n%s", command.ExitCode(err), test.code, got)
 			}
 			for _, want := range test.want {
 				if !strings.Contains(got, want) {
@@ -284,7 +285,7 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 	} {
 		file := tempFile(t, "groups.yaml", "name: groups\nextends: raft\nworkload: {streams: "+streams+"}\n")
 		dir := t.TempDir()
-		for _, command := range [][]string{
+		for _, line := range [][]string{
 			{"check", dir, "--profile", file},
 			{"check", "nats://127.0.0.1:1", "--profile", file},
 			{"plan", "--requirements", "--profile", file},
@@ -296,17 +297,17 @@ func TestWorkloadFlagsWithSeveralGroups(t *testing.T) {
 				if !ofConsumers && !strings.Contains(streams, "name:") {
 					continue // there is one group of streams
 				}
-				if command[0] == "bench" && name == "get-rate" {
+				if line[0] == "bench" && name == "get-rate" {
 					continue // bench reports no gets
 				}
 				value, ok := values[name]
 				if !ok {
 					value = "2"
 				}
-				_, err := executeRoot(t, append(command, "--"+name, value)...)
-				if exitCode(err) != exitUsage ||
-					!strings.Contains(errorText(err), "--"+name+" describes a single group") {
-					t.Errorf("%q with --%s: got %v, want a usage error that names the flag", command, name, err)
+				_, err := executeRoot(t, append(line, "--"+name, value)...)
+				if command.ExitCode(err) != command.ExitUsage ||
+					!strings.Contains(command.ErrorText(err), "--"+name+" describes a single group") {
+					t.Errorf("%q with --%s: got %v, want a usage error that names the flag", line, name, err)
 				}
 			}
 		}
@@ -384,7 +385,7 @@ func TestWorkloadFromFilesToProfile(t *testing.T) {
 	}
 	requireReproduced(t, "--profile "+tempFile(t, "mine.yaml", text), w)
 
-	if _, err := parseCheck(t, io.Discard, idle...); exitCode(err) != exitUsage || !strings.Contains(errorText(err), "--rate") {
+	if _, err := parseCheck(t, io.Discard, idle...); command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), "--rate") {
 		t.Errorf("without a rate: %v", err)
 	}
 	text, err = executeRoot(t, append([]string{"profiles", "show", profiles.Default}, idle...)...)
@@ -395,7 +396,7 @@ func TestWorkloadFromFilesToProfile(t *testing.T) {
 	// Beside a known rate, an unknown one must not run as 0, either directly or through a profile.
 	mixed := slices.Concat(idle, orders)
 	_, err = executeRoot(t, append([]string{"plan", "--requirements"}, mixed...)...)
-	if exitCode(err) != exitUsage || !strings.Contains(errorText(err), "storebench profiles show raft --workload-from") {
+	if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), "storebench profiles show raft --workload-from") {
 		t.Errorf("with one unknown rate: %v", err)
 	}
 	text, err = executeRoot(t, append([]string{"profiles", "show", profiles.Default}, mixed...)...)
@@ -403,7 +404,7 @@ func TestWorkloadFromFilesToProfile(t *testing.T) {
 		t.Fatalf("%v:\n%s", err, text)
 	}
 	_, err = parseCheck(t, io.Discard, "--profile", tempFile(t, "draft.yaml", text))
-	if exitCode(err) != exitUsage || !strings.Contains(errorText(err), "the rate is unknown: replace it") {
+	if command.ExitCode(err) != command.ExitUsage || !strings.Contains(command.ErrorText(err), "the rate is unknown: replace it") {
 		t.Errorf("with an unedited profile: %v", err)
 	}
 	edited := strings.Replace(text, "rate: unknown", "rate: 7", 1)

@@ -140,7 +140,7 @@ func (r Requirements) describeSize(v capacity.Volume) string {
 
 // throughputUnit returns the unit in which the vendor of v states throughput.
 func throughputUnit(v capacity.Volume) prose.QuantityUnit {
-	return prose.QuantityUnit{Name: strings.TrimPrefix(v.ThroughputUnit.String(), Size: "1") + "/s", float64(v.ThroughputUnit)}
+	return prose.QuantityUnit{Name: strings.TrimPrefix(v.ThroughputUnit.String(), "1") + "/s", Size: float64(v.ThroughputUnit)}
 }
 
 // unsuitablePart lists the types that are not worth buying, each with the reason.

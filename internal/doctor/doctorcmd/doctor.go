@@ -1,4 +1,5 @@
-package cli
+// Package doctorcmd is the command doctor.
+package doctorcmd
 
 import (
 	"context"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/doctor"
 	"storebench/internal/doctor/diagnosis"
 	"storebench/internal/report/page"
@@ -21,11 +23,11 @@ type doctorFlags struct {
 	since, until string // parse converts them to Options.Since and Options.Until
 	rss          units.Size
 	json         bool
-	out          outputs
+	out          command.Outputs
 }
 
-func newDoctor() *cobra.Command {
-	f := &doctorFlags{Options: doctor.Options{WorkerIdle: workerIdle}, out: outputs{private: true}}
+func New() *cobra.Command {
+	f := &doctorFlags{Options: doctor.Options{WorkerIdle: command.WorkerIdle}, out: command.Outputs{Private: true}}
 	cmd := &cobra.Command{
 		Use:   "doctor SOURCE...",
 		Short: "Find out whether storage is the cause of an incident",
@@ -67,14 +69,14 @@ func (f *doctorFlags) addTo(cmd *cobra.Command) {
 	flags.StringVar(&f.since, "since", "",
 		"ignore log lines before `TIME`: 2026-11-22T06:30:00Z, \"2026-11-22 06:30\" (UTC), or an age such as 2h")
 	flags.StringVar(&f.until, "until", "", "ignore log lines after `TIME`")
-	addFlagWithDefault(cmd, &f.Interval, "interval", 5*time.Second, parseDuration,
+	command.AddFlagWithDefault(cmd, &f.Interval, "interval", 5*time.Second, command.ParseDuration,
 		"`TIME` between the two snapshots of each server, and of a directory's device (at least 2s)")
-	addFlag(cmd, &f.rss, "rss", storageSize, "resident memory `SIZE` of the server when the heap profile was taken")
-	f.out.addVerbosityFlags(cmd)
+	command.AddFlag(cmd, &f.rss, "rss", command.StorageSize, "resident memory `SIZE` of the server when the heap profile was taken")
+	f.out.AddVerbosityFlags(cmd)
 	flags.Lookup("verbose").Usage = "also print all evidence, tables and the timeline"
 	flags.BoolVar(&f.json, "json", false, "print JSON instead of the text report")
-	f.out.addTo(cmd, pageFormats)
-	f.out.addFailOn(cmd)
+	f.out.AddTo(cmd, command.PageFormats)
+	f.out.AddFailOn(cmd)
 }
 
 // lowMemoryGCPercent is GOGC while much input is in memory. It trades CPU time for a smaller heap.
@@ -86,9 +88,9 @@ func (f *doctorFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if f.json {
-		f.out.specs = append(f.out.specs, "json")
+		f.out.Specs = append(f.out.Specs, "json")
 	}
-	if err := f.out.prepare(ctx); err != nil {
+	if err := f.out.Prepare(ctx); err != nil {
 		return err
 	}
 	previousGCPercent := debug.SetGCPercent(lowMemoryGCPercent) // the responses of a large cluster stay in memory
@@ -97,17 +99,17 @@ func (f *doctorFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	report := newDoctorReport(evidence, f.out.verbose)
-	return f.out.writeDiagnosis(cmd, report, report.Severity.Status())
+	report := newDoctorReport(evidence, f.out.Verbose)
+	return f.out.WriteDiagnosis(cmd, report, report.Severity.Status())
 }
 
 // parse classifies the arguments and validates the flags before anything is collected.
 func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (err error) {
-	f.Since, err = parseTime("--since", f.since, now)
+	f.Since, err = ParseTime("--since", f.since, now)
 	if err != nil {
 		return err
 	}
-	f.Until, err = parseTime("--until", f.until, now)
+	f.Until, err = ParseTime("--until", f.until, now)
 	if err != nil {
 		return err
 	}
@@ -117,18 +119,18 @@ func (f *doctorFlags) parse(ctx context.Context, args []string, now time.Time) (
 	}
 	switch {
 	case !f.Until.IsZero() && f.Until.Before(f.Since):
-		return usagef("--until is before --since")
+		return cmderr.Usagef("--until is before --since")
 	case len(args) == 0:
-		return usagef("specify a log, a monitoring address such as nats-0:8222, a store directory or a heap profile")
+		return cmderr.Usagef("specify a log, a monitoring address such as nats-0:8222, a store directory or a heap profile")
 	case f.Interval < 0:
-		return usagef("--interval %v: expected a duration such as 5s", f.Interval)
+		return cmderr.Usagef("--interval %v: expected a duration such as 5s", f.Interval)
 	}
 	return nil
 }
 
-// parseTime parses the value of flag as a time in UTC, or as a duration before now. The empty
+// ParseTime parses the value of flag as a time in UTC, or as a duration before now. The empty
 // value is the zero time.
-func parseTime(flag, value string, now time.Time) (time.Time, error) {
+func ParseTime(flag, value string, now time.Time) (time.Time, error) {
 	if value == "" {
 		return time.Time{}, nil
 	}
@@ -141,7 +143,7 @@ func parseTime(flag, value string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), "+
+	return time.Time{}, cmderr.Usagef("%s %q: expected a time such as 2026-11-22T06:30:00Z or \"2026-11-22 06:30\" (UTC), "+
 		"or an age such as 2h", flag, value)
 }
 

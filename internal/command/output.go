@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -22,25 +22,26 @@ import (
 	"storebench/internal/report/export"
 	"storebench/internal/report/page"
 	"storebench/internal/results"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
-// outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE]. A command calls addTo
+// Outputs holds the output flags of a command, chiefly the repeatable -o FORMAT[=FILE]. A command calls addTo
 // when it is built, prepare before it does its work, and write afterwards.
-type outputs struct {
+type Outputs struct {
 	// The command sets these.
-	formats []string       // supported format names
-	private bool           // new files get privateMode, since they may name accounts and streams
-	flags   *pflag.FlagSet // all flags of the command
-	inputs  []string       // input files found through directories and patterns
+	Formats []string       // supported format names
+	Private bool           // new files get privateMode, since they may name accounts and streams
+	Flags   *pflag.FlagSet // all flags of the command
+	Inputs  []string       // input files found through directories and patterns
 
 	// The flags set these.
-	specs     []string // values of -o
+	Specs     []string // values of -o
 	summary   bool     // --json
-	quiet     bool
-	verbose   bool
+	Quiet     bool
+	Verbose   bool
 	histogram bool
-	failOn    string
+	FailOn    string
 
 	destinations []destination // set by prepare
 }
@@ -62,27 +63,27 @@ func (d destination) collidesWith(other destination) bool {
 // githubFormat is the annotations for GitHub Actions.
 const githubFormat = "github"
 
-// pageFormats are the formats of a command that builds its own page.
-var pageFormats = []string{"text", "json", "html", "markdown"}
+// PageFormats are the formats of a command that builds its own page.
+var PageFormats = []string{"text", "json", "html", "markdown"}
 
-// addTo adds -o, which selects among formats, and --json if they include summaryFormat.
-func (o *outputs) addTo(cmd *cobra.Command, formats []string) {
-	o.formats = formats
+// AddTo adds -o, which selects among formats, and --json if they include SummaryFormat.
+func (o *Outputs) AddTo(cmd *cobra.Command, formats []string) {
+	o.Formats = formats
 	flags := cmd.Flags()
-	o.flags = flags
+	o.Flags = flags
 	usage := fmt.Sprintf("also write a report to `FILE`, such as report.html\n. Its extension sets the format "+
 		"(%s; add .zst to compress). To choose the format yourself, write -o FORMAT=FILE, or -o FORMAT to print "+
 		"it instead of the text report. The formats are %s (repeatable)",
 		strings.Join(o.extensions(), ", "), strings.Join(formats, ", "))
-	flags.StringArrayVarP(&o.specs, "output", "o", nil, usage)
-	if slices.Contains(formats, summaryFormat) {
+	flags.StringArrayVarP(&o.Specs, "output", "o", nil, usage)
+	if slices.Contains(formats, SummaryFormat) {
 		flags.BoolVar(&o.summary, "json", false,
 			"print a JSON summary instead of the text report\n (-o FILE.json saves the full result file)")
 	}
 }
 
-// summaryFormat is the format that --json prints.
-const summaryFormat = "summary"
+// SummaryFormat is the format that --json prints.
+const SummaryFormat = "summary"
 
 // formatByExtension selects the format of -o FILE.
 var formatByExtension = map[string]string{
@@ -91,10 +92,10 @@ var formatByExtension = map[string]string{
 }
 
 // extensions returns the file extensions that the command can write, sorted.
-func (o *outputs) extensions() []string {
+func (o *Outputs) extensions() []string {
 	var extensions []string
 	for ext, format := range formatByExtension {
-		if slices.Contains(o.formats, format) {
+		if slices.Contains(o.Formats, format) {
 			extensions = append(extensions, ext)
 		}
 	}
@@ -107,14 +108,14 @@ func (o *outputs) extensions() []string {
 //	html         that format, on stdout
 //	html=out     that format, in the file out
 //	report.html  that file, in the format of its extension
-func (o *outputs) parseSpec(spec string) (format, file string, err error) {
+func (o *Outputs) parseSpec(spec string) (format, file string, err error) {
 	if spec == "/dev/stdout" {
 		return "text", "", nil
 	}
 	format, file, hasEquals := strings.Cut(spec, "=")
-	if slices.Contains(o.formats, format) {
+	if slices.Contains(o.Formats, format) {
 		if hasEquals && file == "" {
-			return "", "", usagef("-o %s: missing file name after =", spec)
+			return "", "", cmderr.Usagef("-o %s: missing file name after =", spec)
 		}
 		return format, file, nil
 	}
@@ -130,61 +131,61 @@ func (o *outputs) parseSpec(spec string) (format, file string, err error) {
 	case slices.Contains(extensions, ext):
 		return formatByExtension[ext], spec, nil
 	case format == "benchstat":
-		return "", "", usagef("-o %s: only a benchmark has benchstat output; use a file ending in %s",
+		return "", "", cmderr.Usagef("-o %s: only a benchmark has benchstat output; use a file ending in %s",
 			spec, strings.Join(extensions, ", "))
 	}
-	return "", "", usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s",
-		spec, strings.Join(extensions, ", "), strings.Join(o.formats, ", "))
+	return "", "", cmderr.Usagef("-o %s: expected a file ending in %s, or FORMAT[=FILE] with one of %s",
+		spec, strings.Join(extensions, ", "), strings.Join(o.Formats, ", "))
 }
 
-func (o *outputs) addVerbosityFlags(cmd *cobra.Command) {
-	o.addQuiet(cmd)
-	cmd.Flags().BoolVarP(&o.verbose, "verbose", "v", false, "also print all checks and measurements")
+func (o *Outputs) AddVerbosityFlags(cmd *cobra.Command) {
+	o.AddQuiet(cmd)
+	cmd.Flags().BoolVarP(&o.Verbose, "verbose", "v", false, "also print all checks and measurements")
 }
 
 // Values of --fail-on.
 const (
-	failOnFail  = "fail"
-	failOnWarn  = "warn"
+	FailOnFail  = "fail"
+	FailOnWarn  = "warn"
 	failOnNever = "never"
 )
 
-// addFailOn adds --fail-on without the level never, for a command that has no --threshold.
-func (o *outputs) addFailOn(cmd *cobra.Command) {
-	addFlag(cmd, &o.failOn, "fail-on", oneOf(failOnFail, failOnWarn),
+// AddFailOn adds --fail-on without the level never, for a command that has no --threshold.
+func (o *Outputs) AddFailOn(cmd *cobra.Command) {
+	AddFlag(cmd, &o.FailOn, "fail-on", OneOf(FailOnFail, FailOnWarn),
 		"exit 3 at this `LEVEL` or worse: fail (default) or warn")
 }
 
-// addVerdictFlags adds --threshold and --fail-on.
-func (o *outputs) addVerdictFlags(cmd *cobra.Command, thresholds *[]profiles.Threshold) {
+// AddVerdictFlags adds --threshold and --fail-on.
+func (o *Outputs) AddVerdictFlags(cmd *cobra.Command, thresholds *[]profiles.Threshold) {
 	parse := func(text string) (profiles.Threshold, error) {
 		t, err := profiles.ParseThreshold(text)
 		t.Source = "Set with --threshold."
 		return t, err
 	}
-	addRepeatedFlag(cmd, thresholds, "threshold", parse,
+	AddRepeatedFlag(cmd, thresholds, "threshold", parse,
 		"fail unless `EXPR` holds, such as 'fsync.p99<10ms'\n or 'write_throughput>100MB/s'")
-	addFlag(cmd, &o.failOn, "fail-on", oneOf(failOnFail, failOnWarn, failOnNever),
+	AddFlag(cmd, &o.FailOn, "fail-on", OneOf(FailOnFail, FailOnWarn, failOnNever),
 		"exit 3 at this `LEVEL`: fail (default), warn or never")
 }
 
-func (o *outputs) addQuiet(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only the answer, in at most six lines")
+func (o *Outputs) AddQuiet(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", false, "print only the answer, in at most six lines")
 }
 
-func (o *outputs) addHistogram(cmd *cobra.Command) {
+func (o *Outputs) AddHistogram(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "also print wide latency histograms")
 }
 
-// prepare validates the flags and resolves the destinations before anything is measured. Text goes
+// Prepare validates the flags and resolves the destinations before anything is measured. Text goes
 // to stdout unless another format does.
-func (o *outputs) prepare(ctx context.Context) error {
-	if o.quiet && o.verbose {
-		return usagef("--quiet cannot be used with --verbose")
+func (o *Outputs) Prepare(ctx context.Context) error {
+	if o.Quiet && o.Verbose {
+		return cmderr.Usagef("--quiet cannot be used with --verbose")
 	}
-	specs := o.specs
+	specs := o.Specs
 	if o.summary {
-		specs = append(slices.Clip(specs), summaryFormat)
+		specs = append(slices.Clip(specs), SummaryFormat)
 	}
 	o.destinations = nil
 	for _, spec := range specs {
@@ -198,7 +199,7 @@ func (o *outputs) prepare(ctx context.Context) error {
 		}
 		dest := destination{format, file}
 		if slices.ContainsFunc(o.destinations, dest.collidesWith) {
-			return usagef("-o %s: two outputs go to %s", spec, cmp.Or(file.Path, "stdout"))
+			return cmderr.Usagef("-o %s: two outputs go to %s", spec, cmp.Or(file.Path, "stdout"))
 		}
 		o.destinations = append(o.destinations, dest)
 	}
@@ -210,14 +211,14 @@ func (o *outputs) prepare(ctx context.Context) error {
 
 // possibleInputs returns everything that may name an input file, which an output must not overwrite: the arguments,
 // the files found through them, the values of all flags but -o, and the environment variables that stand for flags.
-func (o *outputs) possibleInputs() inputFiles {
-	inputs := inputFiles{Paths: slices.Concat(o.flags.Args(), o.inputs)}
-	for _, flag := range new(loginFlags).table() {
-		if o.flags.Lookup(flag.name) != nil {
+func (o *Outputs) possibleInputs() inputFiles {
+	inputs := inputFiles{Paths: slices.Concat(o.Flags.Args(), o.Inputs)}
+	for _, flag := range new(LoginFlags).table() {
+		if o.Flags.Lookup(flag.name) != nil {
 			inputs.Paths = append(inputs.Paths, os.Getenv(flag.env))
 		}
 	}
-	o.flags.Visit(func(f *pflag.Flag) {
+	o.Flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
 		case f.Name == "output":
@@ -232,41 +233,41 @@ func (o *outputs) possibleInputs() inputFiles {
 	return inputs
 }
 
-// writesFormat reports whether an output has the given format.
-func (o *outputs) writesFormat(format string) bool {
+// WritesFormat reports whether an output has the given format.
+func (o *Outputs) WritesFormat(format string) bool {
 	return slices.ContainsFunc(o.destinations, func(d destination) bool { return d.format == format })
 }
 
 // document is the result of a command that builds its own page. It is also the command's JSON.
 type document interface{ Page() page.Page }
 
-// writeDiagnosis writes d to every output, and returns the exit error of status.
-func (o *outputs) writeDiagnosis(cmd *cobra.Command, d document, status results.Status) error {
+// WriteDiagnosis writes d to every output, and returns the exit error of status.
+func (o *Outputs) WriteDiagnosis(cmd *cobra.Command, d document, status results.Status) error {
 	r := report.OfPage(d.Page(), d, status)
-	r.Stamp = report.StampOfNow(toolInfo())
-	return o.conclude(cmd, r)
+	r.Stamp = report.StampOfNow(ToolInfo())
+	return o.Conclude(cmd, r)
 }
 
-// conclude writes r to every output, and returns the command's error; see finalError.
-func (o *outputs) conclude(cmd *cobra.Command, r report.Report) error {
-	writeErr := o.write(cmd.Context(), cmd.OutOrStdout(), r)
-	return finalError(writeErr, o.exitError(r))
+// Conclude writes r to every output, and returns the command's error; see FinalError.
+func (o *Outputs) Conclude(cmd *cobra.Command, r report.Report) error {
+	writeErr := o.Write(cmd.Context(), cmd.OutOrStdout(), r)
+	return FinalError(writeErr, o.ExitError(r))
 }
 
 // options returns the rendering options that the flags select.
-func (o *outputs) options() page.Options {
-	options := page.Options{Histogram: o.histogram, WarningsFail: o.failOn == failOnWarn}
-	if o.quiet {
+func (o *Outputs) options() page.Options {
+	options := page.Options{Histogram: o.histogram, WarningsFail: o.FailOn == FailOnWarn}
+	if o.Quiet {
 		options.Detail = page.Brief
-	} else if o.verbose {
+	} else if o.Verbose {
 		options.Detail = page.Full
 	}
 	return options
 }
 
-// write renders r to every destination. stdout comes first, because a file may be on a hung volume.
+// Write renders r to every destination. stdout comes first, because a file may be on a hung volume.
 // Files are saved concurrently, so that their timeouts do not add up.
-func (o *outputs) write(ctx context.Context, stdout io.Writer, r report.Report) error {
+func (o *Outputs) Write(ctx context.Context, stdout io.Writer, r report.Report) error {
 	errs := make([]error, len(o.destinations))
 	for i, dest := range o.destinations {
 		if dest.isStdout() {
@@ -294,9 +295,9 @@ func (o *outputs) write(ctx context.Context, stdout io.Writer, r report.Report) 
 }
 
 // fileMode returns the permissions of the file of dest.
-func (o *outputs) fileMode(dest destination) fs.FileMode {
+func (o *Outputs) fileMode(dest destination) fs.FileMode {
 	switch {
-	case o.private:
+	case o.Private:
 		return privateMode
 	case dest.format == "prometheus":
 		return collectorMode
@@ -306,13 +307,13 @@ func (o *outputs) fileMode(dest destination) fs.FileMode {
 
 // logEscapers keep the names in a format from becoming workflow commands. The other formats always do that.
 var logEscapers = map[string]func(string) string{
-	"json": escape.WorkflowCommandsInJSON, summaryFormat: escape.WorkflowCommandsInJSON,
+	"json": escape.WorkflowCommandsInJSON, SummaryFormat: escape.WorkflowCommandsInJSON,
 	"csv": escape.WorkflowCommands, "html": escape.WorkflowCommands, "junit": escape.WorkflowCommands,
 	"prometheus": export.PrometheusForLog,
 }
 
 // print writes r to stdout, which GitHub Actions searches for workflow commands.
-func (o *outputs) print(stdout io.Writer, r report.Report, format string) error {
+func (o *Outputs) print(stdout io.Writer, r report.Report, format string) error {
 	escapeForLog := logEscapers[format]
 	if escapeForLog == nil || !inGitHubActions() {
 		return r.Write(stdout, format, o.options())
@@ -328,7 +329,7 @@ func (o *outputs) print(stdout io.Writer, r report.Report, format string) error 
 func inGitHubActions() bool { return os.Getenv("GITHUB_ACTIONS") == "true" }
 
 // renderFile returns the content of the file of dest, compressed if its name ends in .zst.
-func (o *outputs) renderFile(r report.Report, dest destination) ([]byte, error) {
+func (o *Outputs) renderFile(r report.Report, dest destination) ([]byte, error) {
 	var data bytes.Buffer
 	if err := r.Write(&data, dest.format, o.options()); err != nil {
 		return nil, err
@@ -338,22 +339,22 @@ func (o *outputs) renderFile(r report.Report, dest destination) ([]byte, error) 
 
 // confirmSaved names the regular files that were written, in one line on stderr. errs has the outcome of each
 // destination.
-func (o *outputs) confirmSaved(errs []error) {
+func (o *Outputs) confirmSaved(errs []error) {
 	var paths []string
 	for i, dest := range o.destinations {
 		if dest.Regular && errs[i] == nil {
 			paths = append(paths, escape.Terminal(dest.Path))
 		}
 	}
-	if paths != nil && !o.quiet {
+	if paths != nil && !o.Quiet {
 		fmt.Fprintln(os.Stderr, "Wrote", strings.Join(paths, ", "))
 	}
 }
 
 // annotate prints GitHub Actions annotations when running there, unless an output already does.
 // It uses stderr, which Actions also reads, to leave stdout unchanged.
-func (o *outputs) annotate(r report.Report) error {
-	if !inGitHubActions() || !slices.Contains(o.formats, githubFormat) || o.writesFormat(githubFormat) {
+func (o *Outputs) annotate(r report.Report) error {
+	if !inGitHubActions() || !slices.Contains(o.Formats, githubFormat) || o.WritesFormat(githubFormat) {
 		return nil
 	}
 	return r.Write(os.Stderr, githubFormat, o.options())

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"bytes"
@@ -19,7 +19,18 @@ import (
 
 	"storebench/internal/engine/worker"
 	"storebench/internal/results"
+	"storebench/internal/text"
+	"storebench/internal/text/cmderr"
 )
+
+// holdsRun reports whether a file of a history is a run, even a damaged one, rather than other JSON such as a summary.
+func holdsRun(ctx context.Context, path string) bool {
+	_, err := readResultWith(ctx, text.OpenRegular, path)
+	return !errors.Is(err, results.ErrNoRun)
+}
+
+// WorkerIdle is closed when a worker first stops responding.
+var WorkerIdle = make(chan struct{})
 
 // Permissions of new files, before the umask.
 const (
@@ -62,12 +73,12 @@ func resolveOutput(ctx context.Context, file string, inputs inputFiles) (outputF
 			return outputFile{}, nil
 		}
 		_, err := os.Stat(file)
-		return outputFile{Path: "/dev/fd/" + strconv.Itoa(descriptor)}, asUsage(err)
+		return outputFile{Path: "/dev/fd/" + strconv.Itoa(descriptor)}, cmderr.AsUsage(err)
 	}
 	resolved, err := resolveTask.Call(ctx, file, resolveInput{file, inputs}, saveTimeouts)
 	switch {
 	case ctx.Err() != nil:
-		return outputFile{}, codeError(exitInterrupted)
+		return outputFile{}, CodeError(ExitInterrupted)
 	case resolved.Regular && errors.Is(err, worker.ErrTimeout):
 		// The output is writable, and the worker hung on an input. The command reports that when it uses the
 		// input.
@@ -75,7 +86,7 @@ func resolveOutput(ctx context.Context, file string, inputs inputFiles) (outputF
 	case err == nil && resolved.Regular && isRedirectedInput(resolved.Path, inputs.Paths):
 		err = overwriteError(file)
 	}
-	return resolved, asUsage(err)
+	return resolved, cmderr.AsUsage(err)
 }
 
 func overwriteError(file string) error {
@@ -116,7 +127,7 @@ var resolveTask = worker.Define("resolve-output", sendResolved)
 // sendResolved is the worker side of resolveOutput. It sends the resolved output before it touches the
 // inputs, which may be on a hung volume.
 func sendResolved(ctx context.Context, in resolveInput, out worker.Out[outputFile]) error {
-	resolved, err := checkWritable(in.File)
+	resolved, err := CheckWritable(in.File)
 	if err != nil {
 		return err
 	}
@@ -132,16 +143,16 @@ func sendResolved(ctx context.Context, in resolveInput, out worker.Out[outputFil
 	if in.Inputs.History == "" {
 		return nil
 	}
-	history, _, _ := new(resultFinder).list(in.Inputs.History) // loading the history reports the error
+	history, _, _ := new(ResultFinder).List(in.Inputs.History) // loading the history reports the error
 	if slices.ContainsFunc(history, isReplaced) && holdsRun(ctx, resolved.Path) {
 		return overwriteError(in.File)
 	}
 	return nil
 }
 
-// checkWritable resolves the path of file, and tests that a temporary file can be created beside it. A
+// CheckWritable resolves the path of file, and tests that a temporary file can be created beside it. A
 // special file needs no such test, because it is written in place.
-func checkWritable(file string) (outputFile, error) {
+func CheckWritable(file string) (outputFile, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return outputFile{}, err
@@ -175,12 +186,12 @@ func save(ctx context.Context, file string, data []byte, mode fs.FileMode) error
 		_, err := f.Write(data)
 		return errors.Join(err, f.Close())
 	}
-	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), shutdownSignals()...)
+	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), ShutdownSignals()...)
 	defer stop()
 	_, err := saveTask.Call(ctx, file, saveInput{file, data, mode}, saveTimeouts)
 	interrupted := err != nil && ctx.Err() != nil
 	if interrupted || errors.Is(err, worker.ErrTimeout) {
-		return fmt.Errorf("%w; the file was not saved, and %s* may be left beside it", err, tempPrefix)
+		return fmt.Errorf("%w; the file was not saved, and %s* may be left beside it", err, TempPrefix)
 	}
 	return err
 }
@@ -280,12 +291,12 @@ func tempFileError(path string, err error) error {
 	return fmt.Errorf("cannot write %s: %w", path, errors.Unwrap(err))
 }
 
-// tempPrefix begins the name of a file that is being saved.
-const tempPrefix = ".storebench-tmp-"
+// TempPrefix begins the name of a file that is being saved.
+const TempPrefix = ".storebench-tmp-"
 
 // createTemp creates a file beside path. Unlike os.CreateTemp, it applies the umask to mode.
 func createTemp(path string, mode fs.FileMode) (*os.File, error) {
-	name := filepath.Join(filepath.Dir(path), tempPrefix+rand.Text())
+	name := filepath.Join(filepath.Dir(path), TempPrefix+rand.Text())
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {
 		return nil, tempFileError(path, err)
@@ -293,8 +304,8 @@ func createTemp(path string, mode fs.FileMode) (*os.File, error) {
 	return f, nil
 }
 
-// saveRun writes a result file, compressed if its name ends in .zst.
-func saveRun(ctx context.Context, file string, result results.File) error {
+// SaveRun writes a result file, compressed if its name ends in .zst.
+func SaveRun(ctx context.Context, file string, result results.File) error {
 	data, err := result.Encode()
 	if err != nil {
 		return err

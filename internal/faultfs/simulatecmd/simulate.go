@@ -1,4 +1,5 @@
-package cli
+// Package simulatecmd is the command simulate.
+package simulatecmd
 
 import (
 	"bufio"
@@ -15,8 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/faultfs"
 	"storebench/internal/results/volumetype"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 	"storebench/internal/text/units"
 )
@@ -30,7 +33,7 @@ type simulateFlags struct {
 	interval   time.Duration // between lines of I/O counts
 }
 
-func newSimulate() *cobra.Command {
+func New() *cobra.Command {
 	f := &simulateFlags{}
 	cmd := &cobra.Command{
 		Use:   "simulate MOUNTPOINT",
@@ -73,7 +76,7 @@ Faults:
 	flags.StringVar(&f.fileSystem, "fs", "ext4", "file system `TYPE`: ext4, xfs or btrfs")
 	flags.TextVar(&f.size, "size", units.Size(1<<30),
 		"`SIZE` of the disk, at least 300MiB for xfs and 110MiB for btrfs; only written data takes memory")
-	addFlagWithDefault(cmd, &f.interval, "interval", time.Second, parseDuration,
+	command.AddFlagWithDefault(cmd, &f.interval, "interval", time.Second, command.ParseDuration,
 		"`TIME` between lines of I/O counts")
 	return cmd
 }
@@ -81,12 +84,12 @@ Faults:
 func (f *simulateFlags) run(cmd *cobra.Command, args []string) error {
 	modelFaults, modelDescription, err := f.model.faults(cmd)
 	if err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	faults, err := faultfs.ParseBlockFaults(append(modelFaults, f.faults...)...)
 	if err != nil {
 		// The error begins with "fault", which the dashes turn into the name of the flag.
-		return usagef("--%w (see: %s --help)", err, cmd.CommandPath())
+		return cmderr.Usagef("--%w (see: %s --help)", err, cmd.CommandPath())
 	}
 	config := faultfs.BlockConfig{
 		Size:          int64(f.size),
@@ -96,16 +99,16 @@ func (f *simulateFlags) run(cmd *cobra.Command, args []string) error {
 		Faults:        faults,
 	}
 	if err := config.Check(); err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
-	if _, err := unmountAbandoned(cmd.ErrOrStderr()); err != nil {
+	if _, err := UnmountAbandoned(cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	if err := enterMountPoint(args[0]); err != nil {
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	}
 	if f.interval <= 0 {
-		return usagef("--interval %v: expected a positive duration", f.interval)
+		return cmderr.Usagef("--interval %v: expected a positive duration", f.interval)
 	}
 	if err := faultfs.CanBlock(f.fileSystem); err != nil {
 		return fmt.Errorf("cannot create a simulated volume: %w", err)
@@ -114,8 +117,8 @@ func (f *simulateFlags) run(cmd *cobra.Command, args []string) error {
 	return simulate(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), f.interval, config)
 }
 
-// unmountAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
-func unmountAbandoned(out io.Writer) (unmountedAny bool, err error) {
+// UnmountAbandoned unmounts the simulated volumes of killed processes, and lists them on out.
+func UnmountAbandoned(out io.Writer) (unmountedAny bool, err error) {
 	dirs, err := faultfs.RemoveOrphans()
 	for _, dir := range dirs {
 		fmt.Fprintf(out, "unmounted the abandoned simulated volume on %s\n", escape.Terminal(dir))
@@ -297,7 +300,7 @@ func (m *modelFlags) addTo(cmd *cobra.Command) {
 	flags.StringVar(&m.name, "model", "", "apply the published limits of a cloud volume `TYPE`, such as gp2")
 	flags.TextVar(&m.size, "volume-size", units.Size(100<<30),
 		"with --model: provisioned `SIZE`, which determines the limits; independent of --size")
-	addFlagWithDefault(cmd, &m.balance, "burst-balance", 100, anyWholeNumber,
+	command.AddFlagWithDefault(cmd, &m.balance, "burst-balance", 100, command.AnyWholeNumber,
 		"with --model: initial burst credit in `PERCENT`; 0 is exhausted")
 }
 

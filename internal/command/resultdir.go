@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -10,29 +10,30 @@ import (
 	"strings"
 
 	"storebench/internal/report/page"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 	"storebench/internal/text/units"
 )
 
-// resultExtensions are the file extensions of result files, in any letter case.
-var resultExtensions = []string{".json", ".json.zst"}
+// ResultExtensions are the file extensions of result files, in any letter case.
+var ResultExtensions = []string{".json", ".json.zst"}
 
 func hasResultExtension(path string) bool {
 	hasExtension := func(ext string) bool { return strings.HasSuffix(strings.ToLower(path), ext) }
-	return slices.ContainsFunc(resultExtensions, hasExtension)
+	return slices.ContainsFunc(ResultExtensions, hasExtension)
 }
 
-// skippedFiles has the paths of the files that a search for result files has left out, by the reason.
-type skippedFiles struct {
+// SkippedFiles has the paths of the files that a search for result files has left out, by the reason.
+type SkippedFiles struct {
 	OtherName  []string
 	OtherOwner []string
 }
 
-// print names the files, so that none is left out silently.
-func (s skippedFiles) print(stderr io.Writer) {
+// Print names the files, so that none is left out silently.
+func (s SkippedFiles) Print(stderr io.Writer) {
 	if s.OtherName != nil {
 		fmt.Fprintf(stderr, "Skipped, because the name does not end in %s: %s\n",
-			strings.Join(resultExtensions, " or "), escape.Terminal(page.JoinNames(s.OtherName)))
+			strings.Join(ResultExtensions, " or "), escape.Terminal(page.JoinNames(s.OtherName)))
 	}
 	if s.OtherOwner != nil {
 		fmt.Fprintf(stderr, "warning: skipped, because the owner is another user: %s\n",
@@ -43,15 +44,15 @@ func (s skippedFiles) print(stderr io.Writer) {
 // maxDirEntries limits a search for result files, which a link may lead into a whole file system.
 const maxDirEntries = 100_000
 
-// resultFinder searches directories for result files.
-type resultFinder struct {
-	skipped skippedFiles
+// ResultFinder searches directories for result files.
+type ResultFinder struct {
+	Skipped SkippedFiles
 	entries int
 }
 
-// list returns the result files and the subdirectories in dir, with the links to either. A special file with the name
+// List returns the result files and the subdirectories in dir, with the links to either. A special file with the name
 // of a result file is among the files, so that the attempt to read it names it.
-func (f *resultFinder) list(dir string) (files, subdirs []string, err error) {
+func (f *ResultFinder) List(dir string) (files, subdirs []string, err error) {
 	dirInfo, err := os.Stat(dir)
 	if err != nil {
 		return nil, nil, err
@@ -69,9 +70,9 @@ func (f *resultFinder) list(dir string) (files, subdirs []string, err error) {
 		isDir := entry.IsDir() || entry.Type() == fs.ModeSymlink && isDirectory(path)
 		switch {
 		case !isDir && !hasResultExtension(path):
-			f.skipped.OtherName = append(f.skipped.OtherName, path)
+			f.Skipped.OtherName = append(f.Skipped.OtherName, path)
 		case isIntruder(path, dirInfo):
-			f.skipped.OtherOwner = append(f.skipped.OtherOwner, path)
+			f.Skipped.OtherOwner = append(f.Skipped.OtherOwner, path)
 		case isDir:
 			subdirs = append(subdirs, path)
 		default:
@@ -94,31 +95,31 @@ func isIntruder(path string, dir fs.FileInfo) bool {
 		return false
 	}
 	const root = 0
-	return !isOwnedBy(path, os.Geteuid(), root, ownerOf(dir))
+	return !IsOwnedBy(path, os.Geteuid(), root, ownerOf(dir))
 }
 
-// isOwnedBy reports whether a file belongs to one of the users. For a link, it is the link that counts.
-func isOwnedBy(path string, users ...int) bool {
+// IsOwnedBy reports whether a file belongs to one of the users. For a link, it is the link that counts.
+func IsOwnedBy(path string, users ...int) bool {
 	info, err := os.Lstat(path)
 	return err == nil && slices.Contains(users, ownerOf(info))
 }
 
-// below returns the result files in dir and its subdirectories. It follows links, but visits each directory once.
-func (f *resultFinder) below(dir string) ([]string, error) {
+// Below returns the result files in dir and its subdirectories. It follows links, but visits each directory once.
+func (f *ResultFinder) Below(dir string) ([]string, error) {
 	var found []string
 	visited := map[string]bool{}
 	for pending := []string{dir}; len(pending) > 0; pending = pending[1:] {
 		resolved, err := resolvePath(pending[0])
 		if err != nil {
-			return nil, usagef("find result files: %w", err)
+			return nil, cmderr.Usagef("find result files: %w", err)
 		}
 		if visited[resolved] {
 			continue
 		}
 		visited[resolved] = true
-		files, subdirs, err := f.list(pending[0])
+		files, subdirs, err := f.List(pending[0])
 		if err != nil {
-			return nil, usagef("find result files: %w", err)
+			return nil, cmderr.Usagef("find result files: %w", err)
 		}
 		found = append(found, files...)
 		pending = append(pending, subdirs...)
@@ -136,9 +137,9 @@ func resolvePath(path string) (string, error) {
 	return filepath.EvalSymlinks(absolute)
 }
 
-// findRuns expands arguments to files: a directory to the result files below it, and a glob to its
+// FindRuns expands arguments to files: a directory to the result files below it, and a glob to its
 // matches. The paths are sorted and unique.
-func (f *resultFinder) findRuns(args []string) ([]string, error) {
+func (f *ResultFinder) FindRuns(args []string) ([]string, error) {
 	var paths []string
 	for _, arg := range args {
 		found, err := f.expand(arg)
@@ -146,8 +147,8 @@ func (f *resultFinder) findRuns(args []string) ([]string, error) {
 			return nil, err
 		}
 		if len(found) == 0 {
-			return nil, usagef("%s: no result file found; expected names ending in %s",
-				arg, strings.Join(resultExtensions, " or "))
+			return nil, cmderr.Usagef("%s: no result file found; expected names ending in %s",
+				arg, strings.Join(ResultExtensions, " or "))
 		}
 		paths = append(paths, found...)
 	}
@@ -156,17 +157,17 @@ func (f *resultFinder) findRuns(args []string) ([]string, error) {
 }
 
 // expand returns the files that one argument stands for: a file, a directory or a glob pattern.
-func (f *resultFinder) expand(arg string) ([]string, error) {
+func (f *ResultFinder) expand(arg string) ([]string, error) {
 	info, statErr := os.Stat(arg)
 	if statErr != nil {
 		matches, err := filepath.Glob(arg)
 		if err != nil || len(matches) == 0 {
-			return nil, asUsage(statErr)
+			return nil, cmderr.AsUsage(statErr)
 		}
 		return matches, nil
 	}
 	if info.IsDir() {
-		return f.below(arg)
+		return f.Below(arg)
 	}
 	return []string{arg}, nil
 }

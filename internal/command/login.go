@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"cmp"
@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"storebench/internal/nats/monitor"
+	"storebench/internal/text/cmderr"
 )
 
-// loginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
-type loginFlags struct{ monitor.Login }
+// LoginFlags connect to a running cluster. Their names and environment variables are the nats CLI's.
+type LoginFlags struct{ monitor.Login }
 
-// loginFlag describes a string flag of loginFlags.
+// loginFlag describes a string flag of LoginFlags.
 type loginFlag struct {
 	value *string
 	name  string
@@ -24,7 +25,7 @@ type loginFlag struct {
 }
 
 // table returns the string flags, bound to the fields of f.
-func (f *loginFlags) table() []loginFlag {
+func (f *LoginFlags) table() []loginFlag {
 	return []loginFlag{
 		{
 			&f.Context, "context", "",
@@ -43,16 +44,16 @@ func (f *loginFlags) table() []loginFlag {
 	}
 }
 
-// loginFlagNames returns the names of the flags of loginFlags.
-func loginFlagNames() (names []string) {
-	for _, flag := range new(loginFlags).table() {
+// LoginFlagNames returns the names of the flags of LoginFlags.
+func LoginFlagNames() (names []string) {
+	for _, flag := range new(LoginFlags).table() {
 		names = append(names, flag.name)
 	}
 	return append(names, "tlsfirst")
 }
 
-// addTo adds the flags to cmd. It skips any that cmd already has, as check has --creds.
-func (f *loginFlags) addTo(cmd *cobra.Command) {
+// AddTo adds the flags to cmd. It skips any that cmd already has, as check has --creds.
+func (f *LoginFlags) AddTo(cmd *cobra.Command) {
 	for _, flag := range f.table() {
 		if flag.env != "" {
 			flag.usage += " ($" + flag.env + ")"
@@ -70,22 +71,22 @@ var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+$`)
 // clientSchemes are the schemes of a NATS client URL. The empty one stands for no URL, as with --context.
 var clientSchemes = []string{"", "nats", "tls", "ws", "wss"}
 
-// selectsCluster reports whether the command's target is a running cluster: args holds a URL, or is empty and
+// SelectsCluster reports whether the command's target is a running cluster: args holds a URL, or is empty and
 // --context is given. If so, it completes the login from the URL and the environment. Otherwise it returns a
 // usage error for any given login flag, except for sharedFlags, which have another use in the command.
-func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, sharedFlags ...string) (bool, error) {
+func (f *LoginFlags) SelectsCluster(cmd *cobra.Command, args []string, sharedFlags ...string) (bool, error) {
 	hasArg := len(args) == 1
 	switch {
 	case hasArg && hostAndPort.MatchString(args[0]):
-		return false, usagef("use nats://%s for a cluster, or ./%[1]s for a directory", args[0])
+		return false, cmderr.Usagef("use nats://%s for a cluster, or ./%[1]s for a directory", args[0])
 	case hasArg && strings.Contains(args[0], "://"):
 		f.URL = args[0]
 	case hasArg || f.Context == "":
-		return false, rejectLoginFlags(cmd, sharedFlags...)
+		return false, RejectLoginFlags(cmd, sharedFlags...)
 	}
 	scheme, _, _ := strings.Cut(f.URL, "://")
 	if !slices.Contains(clientSchemes, scheme) {
-		return false, usagef("expected a directory, or a client URL such as nats://HOST:4222")
+		return false, cmderr.Usagef("expected a directory, or a client URL such as nats://HOST:4222")
 	}
 	for _, flag := range f.table() {
 		*flag.value = cmp.Or(*flag.value, os.Getenv(flag.env))
@@ -93,9 +94,9 @@ func (f *loginFlags) selectsCluster(cmd *cobra.Command, args []string, sharedFla
 	return true, nil
 }
 
-// rejectLoginFlags returns a usage error for any given login flag, except for sharedFlags.
-func rejectLoginFlags(cmd *cobra.Command, sharedFlags ...string) error {
+// RejectLoginFlags returns a usage error for any given login flag, except for sharedFlags.
+func RejectLoginFlags(cmd *cobra.Command, sharedFlags ...string) error {
 	isShared := func(name string) bool { return slices.Contains(sharedFlags, name) }
-	clusterOnly := slices.DeleteFunc(loginFlagNames(), isShared)
-	return failIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory", clusterOnly...)
+	clusterOnly := slices.DeleteFunc(LoginFlagNames(), isShared)
+	return FailIfGiven(cmd, "needs a cluster: pass nats://HOST or --context, without a directory", clusterOnly...)
 }

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 // secretFlags are the flags whose value is a secret. A user without a password is a token.
 var secretFlags = []string{"--user", "--password", "--token"}
 
-// commandLine returns the command with some arguments for a result file or a report, without any secret.
-func commandLine(args []string) string {
+// CommandLine returns the command with some arguments for a result file or a report, without any secret.
+func CommandLine(args []string) string {
 	const hidden = "…"
 	words := []string{"storebench"}
 	for i, arg := range args {

@@ -1,9 +1,10 @@
-package cli
+package command
 
 import (
 	"context"
 	"os"
 	"runtime"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,28 +12,33 @@ import (
 	"storebench/internal/text/cmderr"
 )
 
+// Reason returns the error of the file without its path.
+func (file UnreadableFile) Reason() string {
+	return strings.TrimPrefix(ErrorText(file.Err), file.Path+": ")
+}
+
 // opener is os.Open for a file that the user has named, which may be a pipe, and text.OpenRegular for any other.
 type opener func(path string) (*os.File, error)
 
-// readResult reads a result file that the user has named. A missing or invalid one is a usage error.
-func readResult(ctx context.Context, path string) (results.File, error) {
+// ReadResult reads a result file that the user has named. A missing or invalid one is a usage error.
+func ReadResult(ctx context.Context, path string) (results.File, error) {
 	return readResultWith(ctx, os.Open, path)
 }
 
-// readResultWith is readResult for a file that open opens.
+// readResultWith is ReadResult for a file that open opens.
 func readResultWith(ctx context.Context, open opener, path string) (results.File, error) {
 	var file results.File
 	err := cmderr.Interruptible(ctx, func() error { // path may be a pipe
 		f, err := open(path)
 		if err != nil {
-			return asUsage(err)
+			return cmderr.AsUsage(err)
 		}
 		defer f.Close()
 		if info, err := f.Stat(); err == nil && info.IsDir() {
-			return usagef("%s is a directory; expected a result file", path)
+			return cmderr.Usagef("%s is a directory; expected a result file", path)
 		}
 		file, err = results.Read(path, f)
-		return asUsage(err)
+		return cmderr.AsUsage(err)
 	})
 	if err != nil {
 		return results.File{}, err
@@ -40,24 +46,24 @@ func readResultWith(ctx context.Context, open opener, path string) (results.File
 	return file, nil
 }
 
-// checkOf returns the check of a result file, or the check of a plan. It returns nil for a benchmark.
-func checkOf(file results.File) *results.Check {
+// CheckOf returns the check of a result file, or the check of a plan. It returns nil for a benchmark.
+func CheckOf(file results.File) *results.Check {
 	if file.Plan != nil {
 		return file.Plan.CheckWithFaults().Whole()
 	}
 	return file.Check
 }
 
-// unreadableFile is a file from which no run could be read.
-type unreadableFile struct {
-	path string
-	err  error
+// UnreadableFile is a file from which no run could be read.
+type UnreadableFile struct {
+	Path string
+	Err  error
 }
 
-// readResults reads result files concurrently, and returns what convert makes of each, in the order of paths.
-func readResults[T any](
+// ReadResults reads result files concurrently, and returns what convert makes of each, in the order of paths.
+func ReadResults[T any](
 	ctx context.Context, open opener, paths []string, convert func(file results.File, path string) T,
-) (read []T, unreadable []unreadableFile) {
+) (read []T, unreadable []UnreadableFile) {
 	converted := make([]T, len(paths))
 	errs := make([]error, len(paths))
 	var readers errgroup.Group
@@ -76,7 +82,7 @@ func readResults[T any](
 	_ = readers.Wait() // no reader fails
 	for i, path := range paths {
 		if errs[i] != nil {
-			unreadable = append(unreadable, unreadableFile{path, errs[i]})
+			unreadable = append(unreadable, UnreadableFile{path, errs[i]})
 		} else {
 			read = append(read, converted[i])
 		}

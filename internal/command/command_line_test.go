@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"strings"
@@ -12,7 +12,7 @@ func TestCommandLineHasNoSecret(t *testing.T) {
 		"check /data --workload-from=https://bob:s3cret@a:8222/jsz?key=s3cret", "check /data --workload-from bob:s3cret@a:8222",
 		"check /data --workload-from https://a/s.json?sig=s3cret", "check nats://a --password --token --token s3cret",
 	} {
-		if got := commandLine(strings.Fields(args)); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench check ") {
+		if got := CommandLine(strings.Fields(args)); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench check ") {
 			t.Errorf("%s is recorded as %s", args, got)
 		}
 	}
@@ -21,7 +21,7 @@ func TestCommandLineHasNoSecret(t *testing.T) {
 func TestCommandLineCanBePasted(t *testing.T) {
 	args := []string{"check", "ops@nats-0:/data", "/mnt/my disk", "--threshold", "fsync.p99<10ms", "--creds", "app.creds"}
 	const want = "storebench check ops@nats-0:/data '/mnt/my disk' --threshold 'fsync.p99<10ms' --creds app.creds"
-	if got := commandLine(args); got != want {
+	if got := CommandLine(args); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -1,4 +1,5 @@
-package cli
+// Package powercutcmd is the command powercut.
+package powercutcmd
 
 import (
 	"context"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"storebench/internal/command"
 	"storebench/internal/engine/input"
 	"storebench/internal/engine/worker"
 	"storebench/internal/powercut"
@@ -23,8 +25,8 @@ import (
 	"storebench/internal/upstream"
 )
 
-func newPowercut() *cobra.Command {
-	cmd := newParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)",
+func New() *cobra.Command {
+	cmd := command.NewParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)",
 		newPowercutWrite(), newPowercutVerify())
 	cmd.Long = `Test whether a volume keeps acknowledged writes through a power loss. Run
 powercut write with its log sent to another machine, cut the power, boot the
@@ -71,7 +73,7 @@ It refuses a volume with JetStream data.`,
 		Args:    cobra.ExactArgs(1),
 		RunE:    f.run,
 	}
-	addFlagWithDefault(cmd, &f.syncInterval, "sync-interval", upstream.DefaultSyncInterval, parseDuration,
+	command.AddFlagWithDefault(cmd, &f.syncInterval, "sync-interval", upstream.DefaultSyncInterval, command.ParseDuration,
 		"`TIME` between syncs of streams with default sync, as sync_interval in nats.conf")
 	return cmd
 }
@@ -81,12 +83,12 @@ func (f *powercutWriteFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if f.syncInterval < time.Second {
-		return usagef("--sync-interval %v: expected at least 1s", f.syncInterval)
+		return cmderr.Usagef("--sync-interval %v: expected at least 1s", f.syncInterval)
 	}
 	if err := checkLogOutput(cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
 		return err
 	}
-	task := powercut.Task{Dir: args[0], Version: toolInfo().Version, SyncInterval: f.syncInterval}
+	task := powercut.Task{Dir: args[0], Version: command.ToolInfo().Version, SyncInterval: f.syncInterval}
 	return writeUntilPowerLoss(cmd.Context(), task, cmd.OutOrStdout(), cmd.ErrOrStderr())
 }
 
@@ -102,7 +104,7 @@ func checkLogOutput(stdout, stderr io.Writer) error {
 	case err != nil:
 		return err
 	case info.Mode()&os.ModeCharDevice != 0:
-		return usagef("pipe the log to another machine: " +
+		return cmderr.Usagef("pipe the log to another machine: " +
 			"storebench powercut write DIR | ssh other 'cat >>acknowledged.log'")
 	case info.Mode().IsRegular():
 		fmt.Fprintln(stderr,
@@ -154,7 +156,7 @@ func writeUntilPowerLoss(ctx context.Context, task powercut.Task, log, stderr io
 
 // logEarlyEnd records in the log why the test stopped after lastLine, before the power was cut.
 func logEarlyEnd(ctx context.Context, log io.Writer, lastLine powercut.Line, cause error) {
-	reason := errorText(cause)
+	reason := command.ErrorText(cause)
 	if ctx.Err() != nil {
 		reason = "interrupted"
 	}
@@ -204,10 +206,10 @@ func sendPowercut(ctx context.Context, task powercut.Task, out worker.Out[powerc
 }
 
 // powercutVerifyFlags are the flags of powercut verify.
-type powercutVerifyFlags struct{ out outputs }
+type powercutVerifyFlags struct{ out command.Outputs }
 
 func newPowercutVerify() *cobra.Command {
-	f := &powercutVerifyFlags{out: outputs{private: true}}
+	f := &powercutVerifyFlags{out: command.Outputs{Private: true}}
 	cmd := &cobra.Command{
 		Use:   "verify DIR LOG...",
 		Short: "Verify the acknowledged writes after a power loss",
@@ -226,8 +228,8 @@ Exit codes: 0 no data was lost, 1 tool error, 2 usage, 3 data was lost,
 		Args: cobra.MinimumNArgs(2),
 		RunE: f.run,
 	}
-	f.out.addTo(cmd, pageFormats)
-	f.out.addQuiet(cmd)
+	f.out.AddTo(cmd, command.PageFormats)
+	f.out.AddQuiet(cmd)
 	return cmd
 }
 
@@ -237,10 +239,10 @@ func (f *powercutVerifyFlags) run(cmd *cobra.Command, args []string) error {
 	if err := requireLinux(); err != nil {
 		return err
 	}
-	if err := f.out.prepare(ctx); err != nil {
+	if err := f.out.Prepare(ctx); err != nil {
 		return err
 	}
-	log, err := readPowercutLogs(ctx, cmd.InOrStdin(), logNames)
+	log, err := ReadPowercutLogs(ctx, cmd.InOrStdin(), logNames)
 	if err != nil {
 		return err
 	}
@@ -250,11 +252,11 @@ func (f *powercutVerifyFlags) run(cmd *cobra.Command, args []string) error {
 		return worker.CommandError(ctx, err)
 	}
 	verification := powercut.Verification{Result: result, Dir: dir}
-	return f.out.writeDiagnosis(cmd, verification, verification.Verdict())
+	return f.out.WriteDiagnosis(cmd, verification, verification.Verdict())
 }
 
-// readPowercutLogs merges the named logs of powercut write. It fails if they contain no test.
-func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
+// ReadPowercutLogs merges the named logs of powercut write. It fails if they contain no test.
+func ReadPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log powercut.Log, err error) {
 	for _, name := range names {
 		source := input.Log{Name: name, Stdin: stdin, IdleTimeout: worker.IdleTimeout}
 		if err := readPowercutLog(ctx, source, &log); err != nil {
@@ -262,7 +264,7 @@ func readPowercutLogs(ctx context.Context, stdin io.Reader, names []string) (log
 		}
 	}
 	if len(log.Tests) == 0 {
-		return log, usagef("%s is not a log of storebench powercut write", names[0])
+		return log, cmderr.Usagef("%s is not a log of storebench powercut write", names[0])
 	}
 	return log, nil
 }
@@ -296,7 +298,7 @@ type verifyInput struct {
 func sendVerification(ctx context.Context, in verifyInput, out worker.Out[*powercut.Result]) error {
 	worker.ExitOnCancel(ctx)
 	if info, err := os.Stat(in.Dir); err != nil || !info.IsDir() {
-		return usagef("%s is not a directory: pass the DIR of storebench powercut write", in.Dir)
+		return cmderr.Usagef("%s is not a directory: pass the DIR of storebench powercut write", in.Dir)
 	}
 	result, err := powercut.Verify(ctx, in.Dir, in.Log)
 	if err != nil {
