@@ -21,6 +21,7 @@ import (
 // foreignFlags are the flags of other programs, by the directory or file whose strings may have them.
 var foreignFlags = map[string]string{
 	"internal/cli":               "watch tail prefix ignore-errors",              // kubectl
+	"internal/doctor/doctorcmd":  "tail prefix",                                  // kubectl
 	"internal/k8s":               "cascade field-selector subresource tail type", // kubectl
 	"internal/discover/table.go": "names",                                        // the nats CLI
 	"internal/engine/input":      "follow",                                       // kubectl

@@ -30,7 +30,7 @@ func manifests(t *testing.T, args ...string) (string, error) {
 func TestManifestArguments(t *testing.T) {
 	tests := []struct {
 		args, line string
-		containers    int
+		containers int
 	}{
 		{"--storage-class gp3 --node a -- --server-version 2.12.4", "check", 1},
 	}

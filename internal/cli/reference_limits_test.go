@@ -40,7 +40,7 @@ var inputLimits = []struct {
 		"{size maxFileSize} uncompressed; {count maxDepth} levels; {count maxLength} entries or {count maxSampleLength} samples " +
 			"per list; in total, {count maxEntries} entries, {count maxFields} fields, {count maxSlices} time slices " +
 			"and {count maxSamples} samples"},
-	{"directory of result files", []string{"internal/cli/resultdir.go"}, "{count maxDirEntries} entries"},
+	{"directory of result files", []string{"internal/command/resultdir.go"}, "{count maxDirEntries} entries"},
 	{"pod log", []string{"internal/results/log.go"},
 		"{count maxLogRuns} runs, of {size maxLogEncoded} together; {size maxLogLine} per line"},
 	{"heap profile", []string{"internal/nats/heap/heap.go"},

@@ -14,7 +14,7 @@ func TestSuggestedCommandsAreComplete(t *testing.T) {
 	t.Parallel()
 	suggested := regexp.MustCompile("`storebench ([^`\"]+)`")
 	count := 0
-	for _, dir := range []string{"internal/report", "internal/results/evaluate"} {
+	for _, dir := range []string{"internal/report", "internal/report/*", "internal/results/evaluate"} {
 		paths, _ := filepath.Glob(inRepository(dir + "/*.go")) // the pattern is valid
 		for _, path := range paths {
 			if strings.HasSuffix(path, "_test.go") {
