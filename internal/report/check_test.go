@@ -172,7 +172,7 @@ func TestWarmupDoesNotPassUnderOverload(t *testing.T) {
 	for _, reading := range run.Rounds.Readings(metrics.BlockLoad) {
 		*reading.Value = 32e6 // the workload needs 29 MB/s
 	}
-	if marks := marksOf(checkreport.Of(run.Whole())); marks[""] != page.Failed || marks["warm-up wait"].Mark() != "?" {
+	if marks := marksOf(checkreport.Of(run.Whole())); marks["steady load"] != page.Failed || marks["warm-up wait"].Mark() != "?" {
 		t.Errorf("under overload, the marks are %v", marks)
 	}
 }

@@ -190,6 +190,7 @@ func checkNamed(t *testing.T, r report.Report, name string) page.Check {
 }
 
 // marksOf returns the outcome of each marked row of the parts that are shown without -v, by the name of the row.
+// Of two rows with one name, a problem counts.
 func marksOf(r report.Report) map[string]page.CheckResult {
 	marks := map[string]page.CheckResult{}
 	for _, p := range r.Parts {
@@ -197,7 +198,9 @@ func marksOf(r report.Report) map[string]page.CheckResult {
 			continue
 		}
 		for i, outcome := range p.Outcomes {
-			marks[p.Rows[i][0]] = outcome
+			if name := p.Rows[i][0]; marks[name] != page.Failed && (outcome != page.Passed || marks[name] == "") {
+				marks[name] = outcome
+			}
 		}
 	}
 	return marks

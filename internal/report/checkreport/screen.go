@@ -40,8 +40,7 @@ func fitScreen(p *page.Page) {
 func withoutPassedSituations(all page.Part) page.Part {
 	p := page.Part{Title: all.Title, Columns: all.Columns, KeepTogether: true, Visibility: all.Visibility}
 	for i, row := range all.Rows {
-		isSteady := row[0] == steadyLoad || row[0] == ""
-		if isSteady || all.Outcomes[i] != page.Passed && all.Outcomes[i] != "" {
+		if row[0] == steadyLoad || all.Outcomes[i] != page.Passed && all.Outcomes[i] != "" {
 			addSituationRow(&p, all.Outcomes[i], all.Bars[i], all.Remarks[i], row...)
 		}
 	}

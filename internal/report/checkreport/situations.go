@@ -20,13 +20,14 @@ const (
 	steadyLoad      = "steady load"
 )
 
-// SituationNames name the rows. One without a name continues the row above it.
+// SituationNames name the rows.
 var SituationNames = map[capacity.SituationKind]string{
-	capacity.SteadyIOPS:     steadyLoad,
-	capacity.WritebackBurst: "burst of writeback",
-	capacity.Failover:       "a server fails",
-	capacity.Replacement:    "a server is replaced",
-	capacity.ServerMemory:   "server memory",
+	capacity.SteadyIOPS:       steadyLoad,
+	capacity.SteadyThroughput: steadyLoad,
+	capacity.WritebackBurst:   "burst of writeback",
+	capacity.Failover:         "a server fails",
+	capacity.Replacement:      "a server is replaced",
+	capacity.ServerMemory:     "server memory",
 }
 
 // ProblemRow is a problem that is no situation, and has no row among the latencies.
@@ -64,7 +65,7 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 		p.Columns[0] = "Situation, worst volume"
 		p.Title += ", each on its worst volume"
 	}
-	for i, s := range r.Situations.Rows {
+	for _, s := range r.Situations.Rows {
 		var outcome page.CheckResult
 		switch {
 		case s.Finding != nil:
@@ -74,12 +75,8 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 		case s.Kind == capacity.ServerMemory && r.Verdict.Status > results.Warn: // another volume would need another amount
 			continue
 		}
-		name := SituationNames[s.Kind]
-		if name == "" && i == 0 {
-			name = steadyLoad
-		}
 		needs, has := FormatSituation(s)
-		addSituationRow(&p, outcome, s.Used(), r.remarkOn(s), name, needs, has, prose.FormatKnownUtilization(s.Used()))
+		addSituationRow(&p, outcome, s.Used(), r.remarkOn(s), SituationNames[s.Kind], needs, has, prose.FormatKnownUtilization(s.Used()))
 	}
 	for _, row := range problems {
 		if r.Situations.Of(row.Finding) == nil {

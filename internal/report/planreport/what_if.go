@@ -79,8 +79,8 @@ func (r whatIfBuilder) scope() (lines page.Lines) {
 	unlike := func(own, other []string) string {
 		return strings.Join(slices.DeleteFunc(slices.Clone(own), func(s string) bool { return slices.Contains(other, s) }), ", ")
 	}
-	lines.Add("Checked", page.JoinNonEmpty(prose.WorkloadSummary(r.Checked.Workload)[0].Value, unlike(before, after)))
 	lines.Add("What if", page.JoinNonEmpty(prose.WorkloadSummary(r.Changed.Workload)[0].Value, unlike(after, before)))
+	lines.Add("Checked", page.JoinNonEmpty(prose.WorkloadSummary(r.Checked.Workload)[0].Value, unlike(before, after)))
 	return lines
 }
 
