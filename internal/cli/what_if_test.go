@@ -54,7 +54,7 @@ func TestWhatIf(t *testing.T) {
 		says       string
 	}{
 		{"capacity", "", command.ExitPass, "SUFFICES By the model"},
-		{"capacity", "--rate 3k", command.ExitPass, "Checked 1,000 msg/s of 1 KiB, 4 streams (R3), 43 consumers What if 3,000 msg/s"},
+		{"capacity", "--rate 3k", command.ExitPass, "What if 3,000 msg/s of 1 KiB, 4 streams (R3), 43 consumers Checked 1,000 msg/s"},
 		{"capacity", "--consumers 300", command.ExitFail, "runs out of IOPS"},
 		{"capacity", "--rate 3k --sync always", command.ExitFail, "a volume with 19,400 IOPS and 154 MB/s"},
 		{"capacity", "--streams 32", command.ExitFail, "When a server is replaced"},

@@ -11,6 +11,7 @@ func TestCommandLineHasNoSecret(t *testing.T) {
 		"check nats://s3cret@a:4222", "check nats://bob:s3cret@a:4222,nats://bob:s3cret@b:4222", "check wss://a/?token=s3cret",
 		"check /data --workload-from=https://bob:s3cret@a:8222/jsz?key=s3cret", "check /data --workload-from bob:s3cret@a:8222",
 		"check /data --workload-from https://a/s.json?sig=s3cret", "check nats://a --password --token --token s3cret",
+		"check /data --workload-from https://a/jsz?user=a@b.c&token=s3cret", "check nats://bob:s3cret?x@a",
 	} {
 		if got := CommandLine(strings.Fields(args)); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench check ") {
 			t.Errorf("%s is recorded as %s", args, got)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report"
 	"storebench/internal/report/checkreport"
@@ -184,4 +185,37 @@ func TestMarkdownIsTheTicket(t *testing.T) {
 	}
 	checkContains(t, outputWith(t, r, "markdown", page.Options{Detail: page.Full}), "All checks", "Alone and together")
 	checkContains(t, output(t, r, "html"), check.Recording().Command)
+}
+
+// The threshold that a Fix offers must also hold at the low end of the volume's rates.
+func TestOfferedThresholdAcceptsTheWait(t *testing.T) {
+	run := shortRun(t, 3000, 125e6)
+	run.Workload.Streams[0].Count = 32
+	run.Volume.Device.ThrottlesWriteback = true
+	for _, m := range []metrics.Metric{metrics.WriteThroughput, metrics.ReadThroughput} {
+		uneven := runtest.Saturated(m, 125e6, 80e6, 125e6, 125e6)
+		uneven.Step = run.StepOf(m).Name
+		run.Rounds = append(run.Rounds, uneven)
+	}
+	isWait := func(f evaluate.Finding) bool { return f.Metric() == metrics.ReplacementWait }
+	problems := evaluate.Run(run).Problems()
+	fix := evaluate.FixOf(run, problems[slices.IndexFunc(problems, isWait)])
+	offered := regexp.MustCompile(`replacement_wait<\d+s`).FindString(fix)
+	if err := run.Override(runtest.Threshold(t, offered, profiles.LevelFail)); err != nil {
+		t.Fatal(err)
+	}
+	if slices.ContainsFunc(evaluate.Run(run).Problems(), isWait) {
+		t.Errorf("the wait is still a problem after the fix %q", fix)
+	}
+}
+
+func TestSlowVolumeGetsAFixBesideTheMemory(t *testing.T) {
+	check := unevenRun(t)
+	for _, run := range check.Volumes {
+		run.Workload.Server.Memory = 64 << 20
+		run.Workload.Server.MemoryAssumed = false
+	}
+	if answer := textOf(checkreport.Of(check).Answer); strings.Count(answer, "se a volume with") != 1 || strings.Count(answer, "GOMEMLIMIT=") != 1 {
+		t.Errorf("want one fix for the volume and one for the memory:\n%s", answer)
+	}
 }

@@ -17,8 +17,6 @@ import (
 type otherProblem struct {
 	evaluate.Finding
 	volume Builder
-	// isFixed reports that the fix for a shared limit removes the problem.
-	isFixed bool
 }
 
 // otherProblems returns the problems of the run, the worst first, without the steps that did not run and without the
@@ -44,6 +42,7 @@ func (o otherProblem) key() findingKey {
 // fix, unless an earlier one removes it too. leading is the zero value if p is about missing evidence.
 func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, volumes int) Problem {
 	given := []string{p.Remedy}
+	removed := slices.Clone(p.Removes)
 	var notMeasured, exceeded, undecided []string
 	p.alsoBesideTables = []string{}
 	for _, same := range results.GroupBy(others, otherProblem.key) {
@@ -62,12 +61,13 @@ func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 		text := summarizeProblem(same, described, volumes)
 		// A hang, a stall or an I/O error explains slow operations, and a faster volume is no fix for it.
 		isExplained := leading.Incident != nil && leading.IsFault() && o.IsThreshold() || isStall(leading) && followsStall(o.Finding)
-		isFixed := o.isFixed || leading.Rule == evaluate.RuleMemory && joinsVolumeFix(o.volume.Run, o.Finding)
-		needsAdvice := o.IsFault() && !isFixed && !isExplained && !slices.Contains(given, described.Remedy)
+		isFixed := slices.Contains(given, described.Remedy) || slices.Contains(removed, o.ID()) && joinsVolumeFix(o.volume.Run, o.Finding)
+		needsAdvice := o.IsFault() && !isFixed && !isExplained
 		switch {
 		case needsAdvice:
 			text = prose.Sentences(text, described.Remedy)
 			given = append(given, described.Remedy)
+			removed = append(removed, described.Removes...)
 			p.alsoBesideTables = append(p.alsoBesideTables, text)
 		case !o.IsThreshold():
 			p.alsoBesideTables = append(p.alsoBesideTables, text)

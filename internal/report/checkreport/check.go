@@ -96,15 +96,7 @@ func (r Builder) decision(worst Problem) string {
 	if r.Verdict.Status != results.Warn || slices.ContainsFunc(r.Verdict.Problems(), evaluate.Finding.AboutDurability) {
 		return worst.Headline()
 	}
-	return prose.Sentences("You can use " + r.tested().Name + ", but " + worst.Claim.About(worst.Subject.pronoun))
-}
-
-// tested returns all that the check has tested.
-func (r Builder) tested() subject {
-	if r.Run.Together() {
-		return theseVolumes
-	}
-	return subjectOf(r.Run)
+	return prose.Sentences("You can use " + testedIn(r.Run).Name + ", but " + worst.Claim.About(worst.Subject.pronoun))
 }
 
 // WorstProblem describes what decides the verdict, and names the other problems. For a pass, it has only a headline.
@@ -142,7 +134,7 @@ func (r Builder) headlineProblem() Problem {
 		return Problem{Claim: Stating("the run was interrupted before it had a verdict")}
 	case r.lacksEvidence():
 		missing := DescribeMissing(r.Verdict.Missing, r.Run.Workload)
-		missing.Claim = Stating("nothing failed, but the run lacks the evidence to qualify " + r.tested().Name)
+		missing.Claim = Stating("nothing failed, but the run lacks the evidence to qualify " + testedIn(r.Run).Name)
 		return missing
 	case len(r.Verdict.Problems()) > 0:
 		return r.Describe(r.LeadingFinding())
@@ -154,7 +146,7 @@ func (r Builder) headlineProblem() Problem {
 	case r.Verdict.AssumesSeparateBackends():
 		predicate += ", if each server has its own storage backend"
 	}
-	return Problem{Claim: evaluate.Claim{Predicate: predicate}, Subject: r.tested()}
+	return Problem{Claim: evaluate.Claim{Predicate: predicate}, Subject: testedIn(r.Run)}
 }
 
 // LeadingProblem returns the first of the problems, or one of the same outcome that explains it. An overload explains any
@@ -174,12 +166,14 @@ func LeadingProblem(problems []evaluate.Finding) evaluate.Finding {
 }
 
 // isStall reports whether f is a pause of the whole volume.
-func isStall(f evaluate.Finding) bool { return f.Metric() == metrics.IOStall && f.IsFault() }
+func isStall(f evaluate.Finding) bool {
+	return f.IsFault() && (f.Metric() == metrics.IOStall || f.Rule == evaluate.RuleStalls)
+}
 
 // followsStall reports whether a pause of the whole volume can cause f.
 func followsStall(f evaluate.Finding) bool {
 	isMeasuredWait := f.IsThreshold() && !f.Metric().Is(metrics.Derived) && f.DependsOnSpeed() && !f.AboutColdStart()
-	return isMeasuredWait || f.IsIncident(results.Aborted)
+	return isMeasuredWait || f.Metric() == metrics.FsyncSlowdown || f.IsIncident(results.Aborted)
 }
 
 // Caveats returns what could reverse a decision that rests on this particular run.

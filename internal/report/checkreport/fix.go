@@ -33,12 +33,12 @@ func UsualFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding)
 		alternative = own
 	}
 	volume := capacity.FixFor(run, FixedTogether(run, f, problems)...)
-	const throttle = "turn on the device's writeback throttling (wbt_lat_usec)"
+	const throttle = "turn on the device's writeback throttling (wbt_lat_usec), which makes bursts of writes much smaller"
 	switch {
 	case volume.Throttled && volume.HasRates && volume.MedianFsync == 0 && volume.Unmodeled == nil:
-		return throttle + ", which keeps bursts of writes short", ""
+		return throttle, ""
 	case volume.Throttled:
-		return throttle + ", and use " + describeFasterVolume(run, f, volume), ""
+		return throttle + ". Then use " + describeFasterVolume(run, f, volume), ""
 	}
 	return "use " + describeFasterVolume(run, f, volume), alternative
 }
@@ -49,6 +49,20 @@ func FixedTogether(run *results.Run, f evaluate.Finding, problems []evaluate.Fin
 		return []evaluate.Finding{f}
 	}
 	return slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joinsVolumeFix(run, p) })
+}
+
+// removedWith returns the IDs of the problems that the volume in the UsualFix of f removes, if that asks for one.
+func removedWith(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) (ids []string) {
+	isLeadingMemory := f.Rule == evaluate.RuleMemory && len(problems) > 0 && problems[0].Rule == evaluate.RuleMemory
+	if !isLeadingMemory && !joinsVolumeFix(run, f) {
+		return nil
+	}
+	for _, p := range append([]evaluate.Finding{f}, problems...) {
+		if joinsVolumeFix(run, p) {
+			ids = append(ids, p.ID())
+		}
+	}
+	return ids
 }
 
 // joinsVolumeFix reports whether one faster volume should remove f along with other problems. A slow restart stands
@@ -71,7 +85,7 @@ func describeFigures(fix capacity.Fix) (figures, conditions []string) {
 func describeLatencies(fix capacity.Fix) (figures, conditions []string) {
 	switch {
 	case fix.HasMedianFsync:
-		figures = append(figures, "a median fsync that stays under "+units.FormatLatency(fix.MedianFsync)+", as this one's does")
+		figures = append(figures, "a median fsync that stays under "+units.FormatLatency(fix.MedianFsync)+" (as this one's does)")
 	case fix.MedianFsync > 0:
 		figures = append(figures, "a median fsync under "+units.FormatLatency(fix.MedianFsync))
 	}

@@ -25,6 +25,8 @@ type Problem struct {
 
 	// Remedy is Fix without its alternative. Problems that one change removes have the same.
 	Remedy string `json:"-"`
+	// Removes has the IDs of the findings that a faster volume in Fix removes.
+	Removes []string `json:"-"`
 	// alsoBesideTables replaces Also where tables have the figures, unless it is nil.
 	alsoBesideTables []string
 	// AlsoTitles only names those problems.
@@ -46,6 +48,14 @@ func subjectOf(run *results.Run) subject {
 		return thisCluster
 	}
 	return ThisVolume
+}
+
+// testedIn returns all that the check of a run has tested.
+func testedIn(run *results.Run) subject {
+	if run.Together() {
+		return theseVolumes
+	}
+	return subjectOf(run)
 }
 
 // Stating returns the claim of a clause that has its own subject.
@@ -108,6 +118,7 @@ func Describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 	var alternative string
 	if p.Fix == "" {
 		p.Fix, alternative = UsualFix(run, f, problems)
+		p.Removes = removedWith(run, f, problems)
 	}
 	p.Impact = prose.Sentences(prose.Capitalize(p.Impact))
 	p.Remedy = prose.Sentences(prose.Capitalize(p.Fix))
@@ -119,11 +130,11 @@ func Describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding
 func doubtAbout(run *results.Run, f evaluate.Finding) evaluate.Claim {
 	switch {
 	case f.Reason == evaluate.ReducedSize:
-		return Stating("this test was too small to qualify the " + targetName(run))
+		return Stating("this test was too small to qualify " + testedIn(run).Name)
 	case f.Outcome == evaluate.Undecided, f.Threshold.Custom:
 		return Stating("it is unknown whether " + prose.FindingTitle(f) + " is within its threshold")
 	}
-	return Stating("this run does not show whether the " + targetName(run) + " can sustain the workload")
+	return Stating("this run does not show whether " + testedIn(run).Name + " can sustain the workload")
 }
 
 // explanation is a sentence on why a finding has its outcome, and the fix that this calls for. Either may be empty.

@@ -5,6 +5,7 @@ package checkreport
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/page"
@@ -80,13 +81,24 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 	}
 	for _, row := range problems {
 		if r.Situations.Of(row.Finding) == nil {
-			needs, has := formatProblem(row.Finding)
-			addSituationRow(&p, r.OutcomeOf(row.Finding), 0, row.where, prose.FindingTitle(row.Finding), needs, has, "")
+			needs, has := FormatProblem(row.Finding)
+			remark := row.where
+			if has == "" || !row.IsFault() {
+				remark = strings.TrimSpace(string(row.Outcome) + " " + row.where)
+			}
+			addSituationRow(&p, r.OutcomeOf(row.Finding), 0, remark, prose.FindingTitle(row.Finding), needs, has, "")
 		}
 	}
-	if len(p.Rows) > 0 {
-		p.Footnote = r.describeRestartTimes(problems)
+	isModeled := func(s capacity.Situation) bool {
+		return s.Kind == capacity.WritebackBurst || s.Kind == capacity.Replacement
 	}
+	if slices.ContainsFunc(r.Situations.Rows, isModeled) {
+		p.Footnote = "Each wait is the worst case."
+	}
+	if blamed := r.Situations.Of(r.LeadingFinding()); blamed != nil && blamed.Kind != capacity.ServerMemory && blamed.Finding.IsFault() {
+		p.Footnote = prose.Sentences(p.Footnote, "Unlike the Fix, the needs have no margin")
+	}
+	p.Footnote = prose.Sentences(p.Footnote, r.describeRestartTimes(problems))
 	return p
 }
 
@@ -136,12 +148,12 @@ func FormatAmount(kind capacity.SituationKind, amount float64) string {
 	return prose.FormatBytes(int64(amount))
 }
 
-// formatProblem returns the threshold and the value of a finding, if it has those.
-func formatProblem(f evaluate.Finding) (needs, has string) {
+// FormatProblem returns the threshold and the value of a finding, if it has those.
+func FormatProblem(f evaluate.Finding) (needs, has string) {
 	switch {
 	case f.IsThreshold():
 		return prose.FormatThreshold(*f.Threshold), prose.FormatObserved(f)
-	case f.Rule == evaluate.RuleSpace:
+	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleMemory && f.Reason != evaluate.LowGoMemLimit:
 		return prose.FormatBytes(int64(f.Bound)), prose.FormatBytes(int64(*f.Value))
 	}
 	return "", ""
@@ -157,6 +169,8 @@ func (r Builder) remarkOn(s capacity.Situation) string {
 		return ""
 	case s.Kind == capacity.Failover:
 		return "election " + prose.FormatObserved(*f)
+	case !s.Kind.IsSteady() && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value:
+		return "may wait " + prose.FormatMetric(f.Metric(), f.Bound, units.Seconds)
 	case !s.Kind.IsSteady():
 		return "acks wait " + prose.FormatMetric(f.Metric(), *f.Value, units.Seconds)
 	case f.Reason == evaluate.RateUncertain:

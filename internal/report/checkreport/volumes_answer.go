@@ -47,18 +47,7 @@ func (r volumesBuilder) otherProblems(leading evaluate.Finding) []otherProblem {
 		return r.Worst.OutcomeOf(o.Finding) == page.Skipped || r.lostEarly(o.Finding)
 	})
 	slices.SortStableFunc(others, func(a, b otherProblem) int { return evaluate.BySeverity(a.Finding, b.Finding) })
-	for i, o := range others {
-		others[i].isFixed = blamesSharedLimit && joinsVolumeFix(o.volume.Run, o.Finding) && r.isFixedWithPool(o, leading)
-	}
 	return others
-}
-
-// isFixedWithPool reports whether the fix for the shared limit behind leading covers another problem.
-func (r volumesBuilder) isFixedWithPool(o otherProblem, leading evaluate.Finding) bool {
-	sharedBy := capacity.SharedShortages(r.Worst.Run, leading, r.combined)[0].SharedBy
-	isAlike := func(f evaluate.Finding) bool { return f.IsFault() && f.ID() == o.ID() }
-	worstHasIt := slices.ContainsFunc(r.Worst.Verdict.Findings, isAlike)
-	return slices.Contains(sharedBy, o.volume.Run.Name) && worstHasIt || capacity.SharedShortages(o.volume.Run, o.Finding, r.combined) != nil
 }
 
 // headlineProblem describes a shared limit, or else the problem of the worst volume.
@@ -125,6 +114,7 @@ func (r volumesBuilder) describeSharedLimit(f evaluate.Finding) (_ Problem, expl
 		Subject: r.subjectOf(short[0].SharedBy),
 		Cause:   describeSharedCause(f, row, blamed[0]),
 		Fix:     r.describeSharedFix(f, short),
+		Removes: removedWith(r.Worst.Run, f, r.Worst.Verdict.Problems()),
 	}, true
 }
 

@@ -36,12 +36,20 @@ func (p Page) writeMarkdown(w io.Writer, o Options) error {
 	return err
 }
 
-func writeMarkdownLines(out *strings.Builder, lines []Line) {
+func writeMarkdownLines(out *strings.Builder, lines Lines) {
 	if len(lines) > 0 {
 		out.WriteByte('\n')
 	}
+	isList := lines.IsList()
 	for _, l := range lines {
-		fmt.Fprintf(out, "- %s\n", strings.TrimPrefix("**"+escapeMarkdown(l.Name)+"** "+escapeMarkdown(l.Value), "**** "))
+		switch {
+		case l.Name != "":
+			fmt.Fprintf(out, "- **%s** %s\n", escapeMarkdown(l.Name), escapeMarkdown(l.Value))
+		case isList:
+			fmt.Fprintf(out, "- %s\n", escapeMarkdown(l.Value))
+		default: // it continues the previous line
+			fmt.Fprintf(out, "  - %s\n", escapeMarkdown(l.Value))
+		}
 	}
 }
 

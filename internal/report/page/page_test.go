@@ -134,7 +134,7 @@ func TestColor(t *testing.T) {
 
 func TestMarkdown(t *testing.T) {
 	for _, want := range []string{
-		"## FAILING: the storage", "\n- **fix** 1. inspect the disk: `iostat -x 5 ", "\n- 2. wait\n",
+		"## FAILING: the storage", "\n- **fix** 1. inspect the disk: `iostat -x 5 ", "\n  - 2. wait\n",
 		"\n### device (fail)\n\nthe device was saturated\n\n- **evidence** nats-0",
 		"\n\n| server | up |", "\n| --- | --: |", "\n\n… and 1 more row\n", "```text\n  no-quorum  │▁ █│\n```",
 	} {

@@ -192,7 +192,10 @@ func (n comparedNeed) used(amount, has float64) float64 {
 func (r whatIfBuilder) situationsPart() page.Part {
 	p := page.Part{
 		Title: checkreport.SituationsTitle + " on each server", Columns: []string{"Situation", "#checked", "#what if", "#needs", "#has"}, KeepTogether: true,
-		Footnote: "A model gives the needs of both loads, so a load fits only with a 25% margin.",
+		Footnote: "Both loads are modeled. A load fits if it would PASS with a margin of 25%.",
+	}
+	if r.Checked.Together() {
+		p.Columns[0] = "Situation, worst volume"
 	}
 	for _, n := range r.comparedNeeds() {
 		unit := prose.QuantityUnits[n.quantity]
@@ -205,16 +208,28 @@ func (r whatIfBuilder) situationsPart() page.Part {
 		outcome := r.outcomeOf(n)
 		var remark string
 		switch {
+		case outcome == page.Failed && n.used(after, has)*workload.Margin <= 1:
+			remark = "no room for bursts"
 		case outcome == page.Failed && n.used(after, has) <= 1:
 			remark = "no margin"
 		case outcome == page.Passed && n.used(n.of(r.After).Of(n.purpose), has) > 1:
 			remark = "has passed"
 		}
+		needs := unit.Amount(after)
+		if n.resource == capacity.FsyncLatency {
+			needs = "< " + needs
+		}
 		p.Rows = append(p.Rows, []string{
-			n.title(), prose.FormatKnownUtilization(n.used(before, has)), prose.FormatKnownUtilization(n.used(after, has)), unit.Amount(after), offered,
+			n.title(), prose.FormatKnownUtilization(n.used(before, has)), prose.FormatKnownUtilization(n.used(after, has)), needs, offered,
 		})
 		p.Outcomes = append(p.Outcomes, outcome)
 		p.Remarks = append(p.Remarks, remark)
+	}
+	for _, f := range r.distinctProblems() {
+		needs, has := checkreport.FormatProblem(f)
+		p.Rows = append(p.Rows, []string{prose.FindingTitle(f), "", "", needs, has})
+		p.Outcomes = append(p.Outcomes, report.Outcomes[f.Outcome])
+		p.Remarks = append(p.Remarks, "")
 	}
 	return p
 }

@@ -38,27 +38,36 @@ func (r whatIfBuilder) problemDecides() bool {
 // worstProblem returns the answer, with the other problems.
 func (r whatIfBuilder) worstProblem() checkreport.Problem {
 	p := r.modelProblem()
-	others := r.Problems
+	others := r.distinctProblems()
 	if r.problemDecides() {
-		var also []string
-		if r.Short != nil {
-			also = []string{prose.Sentences(p.Headline(), p.Fix)}
-		}
+		model := p
 		p = r.describeFinding(others[0])
-		p.Also = also
+		if p.Removes != nil { // that volume also has the rates
+			model.Fix = ""
+		}
+		if r.Short != nil {
+			p.Also = []string{prose.Sentences(model.Headline(), model.Fix)}
+		}
 		others = others[1:]
 	}
 	for _, f := range others {
 		other := r.describeFinding(f)
 		p.Also = append(p.Also, prose.Sentences(other.Headline(), other.Cause))
 	}
-	p.Also = slices.Compact(p.Also)
 	return p
+}
+
+// distinctProblems returns the worst of the Problems of each check.
+func (r whatIfBuilder) distinctProblems() (worst []evaluate.Finding) {
+	for _, same := range results.GroupBy(r.Problems, func(f evaluate.Finding) string { return f.Check().Name }) {
+		worst = append(worst, same[0])
+	}
+	return worst
 }
 
 // describeFinding describes one of the Problems.
 func (r whatIfBuilder) describeFinding(f evaluate.Finding) checkreport.Problem {
-	p := checkreport.Describe(r.Changed, f)
+	p := checkreport.Describe(r.Changed, f, r.Problems...)
 	if r.Checked.Together() && f.Rule != evaluate.RuleMemory {
 		p.Cause = "On " + r.Checked.VolumeName() + ": " + p.Cause
 	}

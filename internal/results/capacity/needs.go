@@ -91,7 +91,11 @@ var purposes = map[Purpose]purposeEntry{
 			if n.From.Relative() {
 				rate *= n.Workload.Rate()
 			}
-			return "publishers wait for fsyncs, which must keep up with " + units.FormatValue(rate, units.Count) + " msg/s"
+			text := "publishers wait for fsyncs, which must keep up with " + units.FormatValue(rate, units.Count) + " msg/s"
+			if n.From.Relative() && n.From.Value > 1 {
+				text += fmt.Sprintf(", or %g times the load", n.From.Value)
+			}
+			return text
 		},
 	},
 	ForElection: {

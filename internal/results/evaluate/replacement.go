@@ -164,7 +164,12 @@ func replacementWaitImpact(_ *results.Run, f Finding) string {
 
 func sendFewerStreams(run *results.Run, f Finding) string {
 	// The threshold must also hold at the low end of the volume's rates, and a lower one would leave the warning in place.
+	slowest := *run
+	slowest.Assumed.Rates = results.LowestRates
 	accepted := 2 * max(math.Ceil(*f.Value), results.WarnPromise.Ack.Seconds())
+	if r := ReplacementOf(&slowest); r != nil {
+		accepted = max(accepted, math.Ceil(workload.Margin*r.Wait))
+	}
 	fix := fmt.Sprintf("accept that wait with `--threshold '%s<%.0fs'`", f.Metric(), accepted)
 	if !run.Workload.Catchup().SizeKnown {
 		return "give the size of the streams with --stored if they are small, or " + fix

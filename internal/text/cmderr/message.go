@@ -15,8 +15,9 @@ import (
 var actionsCommand = regexp.MustCompile(`\n(\s*::)`)
 
 // credentialPatterns match secrets in an argument as their second group: a user and password, a
-// token, or a query.
+// token, or a query. An @ after a ? may be part of either a query or a password, so the first pattern covers both.
 var credentialPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`(?s)(://)(.*\?.*@.*)()`),
 	regexp.MustCompile(`(?s)(://)(.+)(@)`), regexp.MustCompile(`(?s)^(?:--[\w-]+=)?()([^/]*:.*)(@)`),
 	regexp.MustCompile(`^(?:--[\w-]+=)?()([^/]+)(@[^/]+:\d+)$`), regexp.MustCompile(`://.*?(\?)(.+)()`),
 }
