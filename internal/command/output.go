@@ -138,6 +138,7 @@ func (o *Outputs) parseSpec(spec string) (format, file string, err error) {
 		spec, strings.Join(extensions, ", "), strings.Join(o.Formats, ", "))
 }
 
+// AddVerbosityFlags adds -q and -v.
 func (o *Outputs) AddVerbosityFlags(cmd *cobra.Command) {
 	o.AddQuiet(cmd)
 	cmd.Flags().BoolVarP(&o.Verbose, "verbose", "v", false, "also print all checks and measurements")
@@ -169,10 +170,12 @@ func (o *Outputs) AddVerdictFlags(cmd *cobra.Command, thresholds *[]profiles.Thr
 		"exit 3 at this `LEVEL`: fail (default), warn or never")
 }
 
+// AddQuiet adds -q, for a command without -v.
 func (o *Outputs) AddQuiet(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", false, "print only the answer, in at most six lines")
 }
 
+// AddHistogram adds --histogram.
 func (o *Outputs) AddHistogram(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.histogram, "histogram", false, "also print wide latency histograms")
 }

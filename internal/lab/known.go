@@ -26,6 +26,10 @@ const (
 
 	replacementReason = "The model has the longest wait of a replacement. Real waits vary widely, and a short copy rarely meets that one."
 
+	untestedReplacementReason = "The wait during a replacement is near or above 5 s. No real replacement has confirmed that."
+
+	stealReason = "The fsync p99 exceeded 10 ms while the hypervisor took 10% to 35% of the CPU time."
+
 	worstPlacementReason = "The model has the most streams of each group that a server can get, and a margin. A real server has fewer."
 
 	twoSnapshotsReason = "Without a slow operation in the logs, two snapshots decide. " +
@@ -44,6 +48,11 @@ var knownWrongPredictions = []knownWrongPrediction{
 		"The workload uses 93% of the IOPS, which is too close to call. The fsync p99 also exceeds 10 ms in about half of the runs."},
 	{"verdicts", "flush 1 ms, sync always", needlessWarning, fsyncTailReason},
 	{"verdicts", "read 25 ms", needlessWarning, fsyncTailReason},
+	{"verdicts", "gp3, btrfs", needlessWarning, stealReason},
+	{"verdicts", "gp3, quota of 1 CPU", needlessWarning, stealReason},
+	{"verdicts", "30 MB/s, 200 msg/s of 16 KiB", undecided, untestedReplacementReason},
+	{"verdicts", "30 MB/s, 375 msg/s of 16 KiB", falseFail, untestedReplacementReason},
+	{"verdicts", "read 300 ms", falseFail, untestedReplacementReason},
 
 	{"calibration", "ext4, " + gp3Prefix + "125MB/s: 1 × stream, R1, 1 consumers, 167 msg/s of 128KiB",
 		falseFail, syncReason},
@@ -72,6 +81,8 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"calibration", "ext4, " + gp3Prefix + "250MB/s, short queue: 16 × stream, 16 consumers, 170 msg/s of 128KiB",
 		discarded, controlReason},
 
+	{"recheck", "2: ext4, bandwidth 64MB/s, short queue: 27 × stream, 27 consumers, 143 msg/s of 16KiB", falseFail, replacementReason},
+	{"recheck", "8: ext4, iops 308, short queue: 200 × stream, 239 msg/s of 128B", falseFail, untestedReplacementReason},
 	{"recheck", "18: xfs, bandwidth 24MB/s, short queue: 2 × stream, R1, 2 consumers, 18 msg/s of 512KiB, encrypted",
 		falseFail, syncReason},
 	{"recheck", "27: btrfs, " + gp3Prefix + "150MB/s: 31 × stream, R1, 31 consumers, 208 msg/s of 256KiB", falseFail,

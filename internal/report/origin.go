@@ -37,6 +37,7 @@ func NewNATSServer(rec *results.Recording, settings workload.Server) NATSServer 
 	return s
 }
 
+// NATSServerOf returns the nats-server that a run used.
 func NATSServerOf(run *results.Run) NATSServer {
 	if run.ChecksCluster() {
 		return NATSServer{Code: run.Cluster.Version}

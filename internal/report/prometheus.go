@@ -97,6 +97,7 @@ func NewMetrics(command string, rec *results.Recording, seconds float64) export.
 	return m
 }
 
+// OneIf returns the value of a gauge that stands for a condition.
 func OneIf(condition bool) *float64 {
 	if condition {
 		return new(1.0)

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/results/evaluate"
 )
 
+// Outcomes maps the outcome of a finding to the mark of its row.
 var Outcomes = map[evaluate.Outcome]page.CheckResult{
 	evaluate.Passed:       page.Passed,
 	evaluate.Warned:       page.Warned,

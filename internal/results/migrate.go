@@ -4,6 +4,7 @@ package results
 // of a file. A file keeps its Rules when it is written again, so it is completed in the same way whenever it is read.
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"time"
@@ -95,6 +96,9 @@ type savedBaseline struct {
 
 // migrateBaseline sets the Gate of a check from its savedBaseline, if it has one.
 func migrateBaseline(run *Run) error {
+	if !bytes.Contains(run.Saved, []byte(`"baseline"`)) { // decoding the file again is slow
+		return nil
+	}
 	var file struct {
 		Check struct{ Baseline *savedBaseline }
 	}

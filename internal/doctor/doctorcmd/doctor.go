@@ -26,6 +26,7 @@ type doctorFlags struct {
 	out          command.Outputs
 }
 
+// New returns the command doctor.
 func New() *cobra.Command {
 	f := &doctorFlags{Options: doctor.Options{WorkerIdle: command.WorkerIdle}, out: command.Outputs{Private: true}}
 	cmd := &cobra.Command{

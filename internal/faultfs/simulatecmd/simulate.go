@@ -33,6 +33,7 @@ type simulateFlags struct {
 	interval   time.Duration // between lines of I/O counts
 }
 
+// New returns the command simulate.
 func New() *cobra.Command {
 	f := &simulateFlags{}
 	cmd := &cobra.Command{

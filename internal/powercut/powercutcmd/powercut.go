@@ -25,6 +25,7 @@ import (
 	"storebench/internal/upstream"
 )
 
+// New returns the command powercut.
 func New() *cobra.Command {
 	cmd := command.NewParent("powercut", "Test whether acknowledged writes survive a power loss (Linux)",
 		newPowercutWrite(), newPowercutVerify())

@@ -26,6 +26,7 @@ type benchBuilder struct {
 	found  benchmark.Answer
 }
 
+// Of returns the report of a benchmark.
 func Of(b *results.Bench) report.Report {
 	tables := benchmark.Tables(b)
 	r := benchBuilder{b, tables, benchmark.AnswerOf(tables)}

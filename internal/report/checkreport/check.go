@@ -29,6 +29,7 @@ type Builder struct {
 	Situations capacity.Situations
 }
 
+// NewBuilder evaluates a run.
 func NewBuilder(run *results.Run) Builder { return BuilderOf(run, evaluate.Run(run)) }
 
 // BuilderOf is NewBuilder for a run that has been evaluated.
@@ -310,6 +311,7 @@ func (r Builder) problemDetails(f evaluate.Finding) page.Lines {
 // findingKey groups the warning and the failure threshold on one statistic and scope, or the findings of one rule.
 type findingKey struct{ id, scope string }
 
+// StatisticKey returns what the findings on one statistic and scope have in common.
 func StatisticKey(f evaluate.Finding) findingKey { return findingKey{f.ID(), f.Scope} }
 
 // InterruptedWithoutFault reports whether the user ended the run before it had found anything.

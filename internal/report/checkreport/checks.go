@@ -32,6 +32,7 @@ func (r Builder) checks() (checks []page.Check) {
 	return checks
 }
 
+// CheckOf returns a finding as a test case of JUnit and as an annotation.
 func (r Builder) CheckOf(f evaluate.Finding) page.Check {
 	c := page.Check{
 		Group:   cmp.Or(r.Run.StepOf(f.Metric()).Name, "overall"),

@@ -66,6 +66,7 @@ func (p Problem) Headline() string {
 	return prose.Sentences(prose.Capitalize(p.Claim.About(p.Subject.Name)))
 }
 
+// Lines returns what follows the headline.
 func (p Problem) Lines() (lines page.Lines) {
 	lines.Add("Cause", p.Cause)
 	lines.Add("Impact", p.Impact)

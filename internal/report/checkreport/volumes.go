@@ -30,6 +30,7 @@ type volumesBuilder struct {
 	combined []evaluate.CombinedCapacity
 }
 
+// NewVolumesBuilder evaluates the volumes of a check.
 func NewVolumesBuilder(check *results.Check) volumesBuilder {
 	volumes := evaluate.Volumes(check)
 	worst := evaluate.Worst(volumes)

@@ -22,6 +22,7 @@ type QuantityUnit struct {
 	Size float64 // in base units
 }
 
+// QuantityUnits has the unit of each quantity.
 var QuantityUnits = map[volumetype.Quantity]QuantityUnit{
 	volumetype.IOPS:         {"IOPS", 1},
 	volumetype.Throughput:   {"MB/s", 1e6},
