@@ -85,6 +85,8 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"recheck", "8: ext4, iops 308, short queue: 200 × stream, 239 msg/s of 128B", falseFail, untestedReplacementReason},
 	{"recheck", "18: xfs, bandwidth 24MB/s, short queue: 2 × stream, R1, 2 consumers, 18 msg/s of 512KiB, encrypted",
 		falseFail, syncReason},
+	{"recheck", "26: xfs, " + gp3Prefix + "150MB/s: 14 × stream, R1, 14 consumers, 209 msg/s of 256KiB", undecided,
+		"The load uses 75% of the throughput, and 81% at the low end of its rates. The threshold is 80%."},
 	{"recheck", "27: btrfs, " + gp3Prefix + "150MB/s: 31 × stream, R1, 31 consumers, 208 msg/s of 256KiB", falseFail,
 		"The load uses 77% of the throughput, and its block writes and periodic sync are near their failure thresholds."},
 

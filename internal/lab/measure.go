@@ -96,6 +96,9 @@ func (r *runner) checkWorkload(ctx context.Context, t trial, spec volumeSpec, wo
 	if err != nil {
 		return nil, err
 	}
+	if spec.noWBT { // the check may fail for this kernel's writeback settings, which readResult ignores
+		args = append([]string{"--fail-fast=false"}, args...)
+	}
 	file, err := r.measureVolume(ctx, t, spec, "check", append(profile, args...)...)
 	if err != nil {
 		return nil, err

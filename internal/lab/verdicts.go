@@ -34,11 +34,9 @@ type verdictCase struct {
 
 // The cluster step is skipped, except with sync always, where it decides the rate.
 var (
-	standard = []string{"--skip", "cluster"}
-	// pastFailures reaches the failover on a volume that has already failed under the steady load.
-	pastFailures = []string{"--skip", "cluster", "--fail-fast=false"}
-	quick        = []string{"--profile", "quick"}
-	syncAlways   = []string{"--sync", "always", "--rate", "200", "--skip", "failover,startup,write-full-state,last-checksum"}
+	standard   = []string{"--skip", "cluster"}
+	quick      = []string{"--profile", "quick"}
+	syncAlways = []string{"--sync", "always", "--rate", "200", "--skip", "failover,startup,write-full-state,last-checksum"}
 )
 
 // manyGroups is the default workload with idle consumers, for 2,000 Raft groups in all.
@@ -88,7 +86,8 @@ var verdictCases = []verdictCase{
 	// With 50 ms flushes, a real cluster kept the promise of WARN. With 100 ms, leadership mostly does not move.
 	{name: "flush 50 ms, quick", volume: faulty("flush 50ms"), args: quick, want: warn, metric: "fsync", cause: cause.Device},
 	{name: "flush 100 ms, quick", volume: faulty("flush 100ms"), args: quick, want: fail, metric: "fsync", cause: cause.Device},
-	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: pastFailures, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
+	// A backlog ends the workload on this volume, and with it the failover.
+	{name: "flush 300 ms, 2,000 groups", volume: faulty("flush 300ms"), args: standard, workload: manyGroups, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "flush 3 ms, 2,000 groups, semaphore of 6", volume: faulty("flush 3ms"), args: append([]string{"--io-semaphore", "6"}, standard...), workload: manyGroups,
 		want: fail, metric: "election", cause: cause.Semaphore},
 	{name: "flush 20 ms for 2 s in 10 s", volume: faulty("during 2s every 10s then flush 20ms"), args: standard, want: warn},
@@ -149,7 +148,7 @@ var verdictCases = []verdictCase{
 	{name: "flush 15 ms, 2 CPU burners, sync always", volume: volumeSpec{faults: []string{"flush 15ms"}, burners: 2},
 		args: syncAlways, want: fail, metric: "block_write", cause: cause.Device},
 	{name: "flush 300 ms, quota of 0.5 CPU, 2,000 groups", volume: volumeSpec{faults: []string{"flush 300ms"}, cpuQuota: 0.5},
-		args: pastFailures, workload: manyGroups, want: fail, metric: "election", cause: cause.Device},
+		args: standard, workload: manyGroups, want: fail, metric: "fsync", cause: cause.Device},
 	{name: "stall of 3 s every 40 s, 4 CPU burners", volume: volumeSpec{faults: []string{"stall 3s every 40s"}, delay: 30 * time.Second, burners: 4},
 		args: standard, want: fail},
 }
