@@ -50,15 +50,14 @@ linters:
           deny:
             - { pkg: storebench/internal/cli, desc: only main imports the command line }
         # The core (check, bench and plan) and the shared packages import no add-on. In internal/cli, only the files
-        # that register them do, and the commands of k8s, which take the flags of check.
+        # that register or serve them do.
         add-ons:
           files:
             - $all
             - "!$test"
             - "!**/internal/{doctor,k8s,powercut,faultfs}/**"
             - "!**/internal/{testutil,lab}/**"
-            - "!**/internal/cli/{collect,k8s,k8scheck,k8sservers}.go"
-            - "!**/internal/cli/{main,root}.go"
+            - "!**/internal/cli/{clean,main,pod_check,root}.go"
           deny:
             - { pkg: storebench/internal/doctor, desc: the core does not depend on add-ons }
             - { pkg: storebench/internal/k8s, desc: the core does not depend on add-ons }

@@ -15,12 +15,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"storebench/internal/k8s/k8scmd"
 	"storebench/internal/profiles"
 )
 
 // foreignFlags are the flags of other programs, by the directory or file whose strings may have them.
 var foreignFlags = map[string]string{
-	"internal/cli":               "watch tail prefix ignore-errors",              // kubectl
+	"internal/k8s/k8scmd":        "watch tail prefix ignore-errors",              // kubectl
 	"internal/doctor/doctorcmd":  "tail prefix",                                  // kubectl
 	"internal/k8s":               "cascade field-selector subresource tail type", // kubectl
 	"internal/discover/table.go": "names",                                        // the nats CLI
@@ -90,7 +91,7 @@ func TestAdviceNamesRealFlags(t *testing.T) {
 				command := m[1] + m[3]
 				own, ofPod, _ := strings.Cut(m[2]+m[4], " -- ")
 				require(flagsOf[command], own, command)
-				require(podFlags, ofPod, "a job")
+				require(k8scmd.PodFlags, ofPod, "a job")
 			}
 		}
 	}

@@ -111,7 +111,7 @@ func (f *benchFlags) addTo(cmd *cobra.Command) {
 		report.BenchFormats)
 	f.addCaseFlags(cmd)
 	f.Rounds = 3
-	command.AddFlag(cmd, &f.Rounds, "rounds", wholeNumber(1, 1000), "measure each test case `N` times (default 3)")
+	command.AddFlag(cmd, &f.Rounds, "rounds", command.WholeNumber(1, 1000), "measure each test case `N` times (default 3)")
 	f.out.AddHistogram(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("profile").Usage = "take the base workload from the profile with this `NAME`, or from a file"
@@ -123,18 +123,18 @@ func (f *benchFlags) addTo(cmd *cobra.Command) {
 func (f *benchFlags) addCaseFlags(cmd *cobra.Command) {
 	all, byDefault := engine.BenchProbes()
 	optional := all[len(byDefault):]
-	addListFlag(cmd, &f.Probes, "probe", nonEmpty, "fsync,lastChecksum",
+	command.AddListFlag(cmd, &f.Probes, "probe", command.NonEmpty, "fsync,lastChecksum",
 		fmt.Sprintf("`LIST` of steps (default: %s; also: %s)",
 			strings.Join(byDefault, ", "), strings.Join(optional, ", ")))
-	addListFlag(cmd, &f.Concurrency, "concurrency", concurrency, "1,8,64",
+	command.AddListFlag(cmd, &f.Concurrency, "concurrency", concurrency, "1,8,64",
 		"`LIST` of concurrency levels (default: 1,8,64)")
-	addListFlag(cmd, &f.Semaphores, "io-semaphore", semaphoreSize, "4,16,4096",
+	command.AddListFlag(cmd, &f.Semaphores, "io-semaphore", semaphoreSize, "4,16,4096",
 		fmt.Sprintf("`LIST` of I/O semaphore sizes (max_concurrent_io), %d to %d; %[3]d is always added "+
 			"(default: 4,16,%[3]d, or with --probe only %[3]d)",
 			upstream.MinConcurrentIO, upstream.MaxConcurrentIO, upstream.DefaultConcurrentIO))
-	addListFlag(cmd, &f.Ciphers, "cipher", cipherName, "none,aes",
+	command.AddListFlag(cmd, &f.Ciphers, "cipher", cipherName, "none,aes",
 		"`LIST` of ciphers: none, chacha or aes (default: chacha for last-checksum, and otherwise none)")
-	addListFlag(cmd, &f.Sizes, "size", messageSize, "512,2KiB",
+	command.AddListFlag(cmd, &f.Sizes, "size", messageSize, "512,2KiB",
 		"`LIST` of message sizes, such as 512,2KiB (default: 2300 for fsync, and otherwise 1KiB)")
 }
 
@@ -163,7 +163,7 @@ func (f *benchFlags) rejectIneffectiveFlags(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range givenFlags(cmd) {
+	for _, name := range command.GivenFlags(cmd) {
 		inputs := inputsOfFlag(name)
 		dependsOnProbes := inputs != 0
 		affectsSelected := inputs&used != 0

@@ -37,7 +37,7 @@ type checkFlags struct {
 	// What fails the check.
 	thresholds []profiles.Threshold
 	failFast   bool
-	history    historyFlags
+	history    command.HistoryFlags
 }
 
 func newCheck() *cobra.Command { return new(checkFlags).command() }
@@ -79,9 +79,9 @@ Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 // addStepFlags adds the flags that select the steps, and the conditions under which they run.
 func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	addListFlag(cmd, &f.only, "probe", nonEmpty, "fsync,workload",
+	command.AddListFlag(cmd, &f.only, "probe", command.NonEmpty, "fsync,workload",
 		"run only this `LIST` of the profile's steps, such as fsync,lastChecksum. A partial run cannot pass")
-	addListFlag(cmd, &f.skip, "skip", nonEmpty, "failover,cluster",
+	command.AddListFlag(cmd, &f.skip, "skip", command.NonEmpty, "failover,cluster",
 		"skip this `LIST` of steps. A partial run cannot pass")
 	command.AddFlag(cmd, &f.concurrency, "concurrency", concurrency,
 		"`N` concurrent operations (default 1)\n when measuring fsync, lastChecksum and WriteFullState")
@@ -89,7 +89,7 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 		"On a volume, only the rate-limited steps run. On a cluster, the load rises gradually")
 	flags.BoolVar(&f.precondition, "precondition", false,
 		"write the scratch space once before measuring, for volumes on which the first write to a block is slow")
-	command.AddRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", command.NonEmpty,
 		"skip the check and exit 0 if `PATH` exists or cannot be looked up; meant for init containers")
 	command.AddFlag(cmd, &f.maxFootprint, "max-footprint", command.StorageSize,
 		"on a cluster, store at most `SIZE` on each server\n (default "+running.DefaultFootprint.String()+"). "+
@@ -101,7 +101,7 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.failFast, "fail-fast", true,
 		"stop once the verdict is certain to be FAIL; --fail-fast=false completes the run")
-	f.history.addTo(cmd)
+	f.history.AddTo(cmd)
 	markRare(cmd, "fail-fast", "fail-on-regression", "server-version", "max-footprint")
 }
 
@@ -122,10 +122,10 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if settings := req.Profile.Workload.NotCovered(); settings != nil {
-		printLines(cmd, "warning: ", []string{"this check cannot pass, because storebench does not reproduce " +
+		command.PrintLines(cmd, "warning: ", []string{"this check cannot pass, because storebench does not reproduce " +
 			"the I/O of these settings: " + strings.Join(settings, ", ")})
 	}
-	history, err := f.history.load(cmd.Context())
+	history, err := f.history.Load(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	if history != nil {
-		f.gated = &gatedCheck{history: history, dir: f.history.dir, measure: measure, runner: &req.Runner}
+		f.gated = &gatedCheck{history: history, dir: f.history.Dir, measure: measure, runner: &req.Runner}
 		measure = f.gated.run
 	}
 	return f.runAndReport(cmd, &req.Runner, status, func(ctx context.Context) (results.File, error) {

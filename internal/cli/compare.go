@@ -79,7 +79,7 @@ Guide: docs/ci.md`,
 	flags.Lookup("json").Usage = "print the comparison as JSON instead of the text report"
 	flags.StringSliceVar(&f.by, "by", compare.VolumeLabels, "group runs by these `LABELS`")
 	flags.StringVar(&f.reference, "reference", "", "compare the other volumes with the one named `NAME`")
-	command.AddFlag(cmd, &f.maxRegression, "fail-on-regression", percentage, regressionUsage)
+	command.AddFlag(cmd, &f.maxRegression, "fail-on-regression", command.Percentage, command.RegressionUsage)
 	f.out.AddVerbosityFlags(cmd)
 	flags.Lookup("verbose").Usage = "also print all latencies, the fixes and the runs"
 	return cmd

@@ -57,13 +57,13 @@ func (f *workloadFlags) find(cmd *cobra.Command) (discover.Found, error) {
 	source.Stdin = cmd.InOrStdin()
 	source.Itemize = f.draft && len(f.groupValues) == 0
 	quiet, _ := cmd.Flags().GetBool("quiet") // false for a command without that flag
-	progress := newProgress(os.Stderr, quiet, "reading the workload from "+escape.Terminal(source.Name()))
+	progress := command.NewProgress(os.Stderr, quiet, "reading the workload from "+escape.Terminal(source.Name()))
 	var found discover.Found
 	err := cmderr.Interruptible(cmd.Context(), func() (err error) {
-		found, err = source.Find(cmd.Context(), progress.setStatus)
+		found, err = source.Find(cmd.Context(), progress.SetStatus)
 		return err
 	})
-	progress.end()
+	progress.End()
 	if err != nil {
 		return discover.Found{}, source.WrapError(err)
 	}

@@ -82,7 +82,7 @@ func TestLabelsAreNoWorkflowCommands(t *testing.T) {
 // gateAfter returns the gate of a run with the given speed, after the runs in dir.
 func gateAfter(t *testing.T, dir string, speed float64) *results.Gate {
 	t.Helper()
-	history, err := (&historyFlags{dir: dir}).load(t.Context())
+	history, err := (&command.HistoryFlags{Dir: dir}).Load(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

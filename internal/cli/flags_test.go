@@ -15,19 +15,19 @@ import (
 
 func concurrencyList(text string) (values []int, _ error) {
 	cmd := &cobra.Command{}
-	addListFlag(cmd, &values, "list", concurrency, "1,8", "")
+	command.AddListFlag(cmd, &values, "list", concurrency, "1,8", "")
 	err := cmd.Flags().Set("list", text)
 	return values, err
 }
 
 func TestPercentage(t *testing.T) {
 	for text, want := range map[string]float64{"20%": .2, "0%": 0, "2.5%": .025, "150%": 1.5, "50 %": .5} {
-		if got, err := percentage(text); err != nil || *got != want {
+		if got, err := command.Percentage(text); err != nil || *got != want {
 			t.Errorf("percentage(%q) = %v, %v, want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"20", "%", "-1%", "NaN%", "1e9%", "a%"} {
-		if _, err := percentage(text); err == nil {
+		if _, err := command.Percentage(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
@@ -216,8 +216,8 @@ func TestHintsForGuessedFlags(t *testing.T) {
 }
 
 func TestFlagHintsParse(t *testing.T) {
-	for name, ours := range flagHints {
-		if err := newCheck().ParseFlags([]string{"--" + ours.flag, ours.value}); err != nil {
+	for name, ours := range command.FlagHints {
+		if err := newCheck().ParseFlags([]string{"--" + ours.Flag, ours.Value}); err != nil {
 			t.Errorf("the hint for --%s: %v", name, err)
 		}
 	}

@@ -26,7 +26,7 @@ type growthFlags struct {
 
 func (f *growthFlags) addTo(cmd *cobra.Command) {
 	command.AddFlag(cmd, &f.perMonth, "growth", monthlyGrowth, "monthly growth of the rates in `PERCENT`, such as 8%")
-	command.AddFlag(cmd, &f.months, "months", wholeNumber(1, capacity.Horizon), "plan for `N` months of --growth (default 12)")
+	command.AddFlag(cmd, &f.months, "months", command.WholeNumber(1, capacity.Horizon), "plan for `N` months of --growth (default 12)")
 }
 
 // monthlyGrowth parses a percentage, and returns a fraction.

@@ -26,7 +26,7 @@ const slowdown = 0.5
 func saveNights(t testing.TB, dir string, speeds ...float64) {
 	t.Helper()
 	for day, speed := range speeds {
-		if _, err := saveInDir(t.Context(), dir, runtest.Night(t, repositoryRoot, "gp3", 24*day, speed).Whole()); err != nil {
+		if _, err := command.SaveInDir(t.Context(), dir, runtest.Night(t, repositoryRoot, "gp3", 24*day, speed).Whole()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -48,15 +48,15 @@ func TestGatedCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			flags := historyFlags{dir: t.TempDir()}
-			saveNights(t, flags.dir, 1)
-			history, err := flags.load(t.Context())
+			flags := command.HistoryFlags{Dir: t.TempDir()}
+			saveNights(t, flags.Dir, 1)
+			history, err := flags.Load(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
 			var notes strings.Builder
 			check := &gatedCheck{
-				history: history, dir: flags.dir,
+				history: history, dir: flags.Dir,
 				runner: &runner.Runner{Observe: func(p runner.Progress) { notes.WriteString(p.Note) }},
 			}
 			measured := 0
@@ -88,19 +88,19 @@ func TestGatedCheck(t *testing.T) {
 
 func TestHistoryLeavesOutOtherFiles(t *testing.T) {
 	t.Parallel()
-	flags := historyFlags{dir: t.TempDir()}
-	saveNights(t, flags.dir, 1, 1)
-	saveNights(t, filepath.Join(flags.dir, "former"), 4, 4, 4)
-	savedBench(t, flags.dir)
+	flags := command.HistoryFlags{Dir: t.TempDir()}
+	saveNights(t, flags.Dir, 1, 1)
+	saveNights(t, filepath.Join(flags.Dir, "former"), 4, 4, 4)
+	savedBench(t, flags.Dir)
 	for name, text := range map[string]string{
 		"empty.json.zst": "", "old.json": `{"schema": 1, "tool": {"name": "storebench"}}`, "README.md": "text",
 		command.TempPrefix + "killed": "{",
 	} {
-		if err := os.WriteFile(filepath.Join(flags.dir, name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(flags.Dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	history, err := flags.load(t.Context())
+	history, err := flags.Load(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

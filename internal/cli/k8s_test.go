@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"storebench/internal/command"
+	"storebench/internal/k8s/k8scmd"
 	"storebench/internal/profiles"
 )
 
@@ -125,18 +126,18 @@ func TestManifestInvalidCheckFlags(t *testing.T) {
 // A job gets as long as its check may take.
 func TestCheckTime(t *testing.T) {
 	for _, line := range []string{"", "--duration 20m", "--concurrency 8 --io-semaphore 4"} {
-		var f jobFlags
+		f := k8scmd.JobFlags{NewCheck: newPodCheck}
 		f.Profile, f.Args = profiles.Default, strings.Fields(line)
-		cmd := newManifests()
+		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
-		if err := f.parseCheckArgs(cmd); err != nil {
+		if err := f.ParseCheckArgs(cmd); err != nil {
 			t.Fatal(err)
 		}
 		check := prepareCheck(t, line)
-		want := check.Runner.TimeLimit + jobStartupMargin
-		if f.checkTime != want || want <= time.Duration(check.Run.Profile.Duration)+jobStartupMargin {
+		want := check.Runner.TimeLimit + k8scmd.JobStartupMargin
+		if f.CheckTime != want || want <= time.Duration(check.Run.Profile.Duration)+k8scmd.JobStartupMargin {
 			t.Errorf("%q: a job lasts %v, want %v, beyond the duration %v",
-				line, f.checkTime, want, check.Run.Profile.Duration)
+				line, f.CheckTime, want, check.Run.Profile.Duration)
 		}
 	}
 }
@@ -148,31 +149,36 @@ func TestJobForEachServer(t *testing.T) {
 		"": 1, "--servers 1 -- --replicas 1": 1, "--servers 3": 3, "-- --servers 3": 3, "--servers 3 -- --servers 3": 3,
 		"--profile " + profile: 3, "--profile " + profile + " --servers 5": 5,
 	} {
-		var f k8sCheckFlags
+		f := k8scmd.CheckFlags{JobFlags: k8scmd.JobFlags{NewCheck: newPodCheck}}
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
-		f.addTo(cmd)
+		f.AddTo(cmd)
 		if err := cmd.ParseFlags(strings.Fields("--storage-class a --image x --dir runs " + line)); err != nil {
 			t.Fatal(err)
 		}
 		f.Args = cmd.Flags().Args()
-		if err := f.prepareJobOptions(cmd); err != nil {
+		if err := f.PrepareJobOptions(cmd); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
-		if jobs, err := f.jobs(); len(jobs) != want {
+		if jobs, err := f.Jobs(); len(jobs) != want {
 			t.Errorf("%q: %d jobs (%v), want %d", line, len(jobs), err, want)
 		}
 	}
 }
 
-// Only podFlags get into a job. The error for any other flag of check does not have its value.
+// Only PodFlags get into a job. The error for any other flag of check does not have its value.
 func TestPodFlags(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // without kubectl
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	check := newCheck().Flags()
-	for _, name := range podFlags {
+	for _, name := range k8scmd.PodFlags {
 		if check.Lookup(name) == nil || slices.Contains(command.LoginFlagNames(), name) {
 			t.Errorf("podFlags has --%s, which is a connection flag or no flag of check", name)
+		}
+	}
+	for _, name := range groupFlagNames() {
+		if !slices.Contains(k8scmd.PodFlags, name) {
+			t.Errorf("podFlags lacks --%s, which describes the workload", name)
 		}
 	}
 	values := map[string]string{"fail-on": "warn", "fail-on-regression": "20%", "max-footprint": "1GiB"}
@@ -196,7 +202,7 @@ func TestPodFlags(t *testing.T) {
 		check.VisitAll(func(f *pflag.Flag) {
 			flag := "--" + f.Name
 			switch {
-			case slices.Contains(podFlags, f.Name), slices.Contains(alsoAccepted[line], f.Name):
+			case slices.Contains(k8scmd.PodFlags, f.Name), slices.Contains(alsoAccepted[line], f.Name):
 			case f.Name == helpAllFlag:
 				reject(flag, flag)
 			case f.NoOptDefVal != "":

@@ -21,7 +21,7 @@ func Main() int {
 	// $PWD may contain symbolic links, with which filepath.Abs would resolve ../FILE differently
 	// from the kernel.
 	_ = os.Unsetenv("PWD")
-	worker.OnIdle = printWaiting
+	worker.OnIdle = command.PrintWaiting
 	ctx, stop := signal.NotifyContext(context.Background(), command.ShutdownSignals()...)
 	err := newRoot().ExecuteContext(ctx)
 	code := command.ExitCode(err)

@@ -85,30 +85,11 @@ func runDuration(text string) (time.Duration, error) {
 	return d, err
 }
 
-// wholeNumber returns a parser of whole numbers from low to high, inclusive.
-func wholeNumber(low, high int) command.Parser[int] {
-	return func(text string) (int, error) {
-		number, err := units.ParseCount(text)
-		if err != nil || number < int64(low) || number > int64(high) {
-			return 0, command.Expected(err, fmt.Sprintf("a whole number from %d to %s", low, units.Comma(int64(high))))
-		}
-		return int(number), nil
-	}
-}
-
 // The parsers of --concurrency and --io-semaphore.
 var (
-	concurrency   = wholeNumber(1, engine.MaxConcurrency)
-	semaphoreSize = wholeNumber(workload.MinSemaphore, workload.MaxSemaphore)
+	concurrency   = command.WholeNumber(1, engine.MaxConcurrency)
+	semaphoreSize = command.WholeNumber(workload.MinSemaphore, workload.MaxSemaphore)
 )
-
-// nonEmpty rejects an empty value, as from an unset shell variable.
-func nonEmpty(text string) (string, error) {
-	if text == "" {
-		return "", errors.New("empty value; set it or omit the flag")
-	}
-	return text, nil
-}
 
 // serverVersion accepts a supported nats-server version.
 func serverVersion(text string) (string, error) {
@@ -116,17 +97,6 @@ func serverVersion(text string) (string, error) {
 		return "", errors.New("expected a nats-server version, 2.10 or newer, such as 2.12 or 2.12.14")
 	}
 	return text, nil
-}
-
-// percentage parses a percentage such as 20% as a fraction. It returns a pointer so that 0% differs from a
-// flag that was not given.
-func percentage(text string) (*float64, error) {
-	const maxFraction = 1e4
-	fraction, err := units.ParsePercentage(text)
-	if err != nil || fraction < 0 || fraction >= maxFraction {
-		return nil, command.Expected(err, "a percentage such as 20%")
-	}
-	return &fraction, nil
 }
 
 // parseReserve parses a size, or a percentage of the volume. A size of 0 also permits a thin pool whose free space is

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -53,7 +52,7 @@ func listProfiles(cmd *cobra.Command, _ []string) error {
 // validateProfiles runs profiles validate. It stops at the first invalid profile.
 func validateProfiles(cmd *cobra.Command, names []string) error {
 	for _, name := range names {
-		p, err := loadProfile(cmd, name)
+		p, err := command.LoadProfile(cmd, name)
 		if err != nil {
 			return err
 		}
@@ -98,7 +97,7 @@ Guide: docs/workloads.md`,
 
 // showProfile runs profiles show.
 func (f *workloadFlags) showProfile(cmd *cobra.Command, args []string) error {
-	source, err := readProfileSource(cmd.Context(), args[0])
+	source, err := command.ReadProfileSource(cmd.Context(), args[0])
 	if err != nil {
 		return err
 	}
@@ -113,7 +112,7 @@ func (f *workloadFlags) showProfile(cmd *cobra.Command, args []string) error {
 // profileText returns the profile as YAML, with the workload that the flags select. If the flags change
 // nothing, it returns the original text, which keeps its comments.
 func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.ProfileText) ([]byte, error) {
-	p, err := parseProfile(cmd, source)
+	p, err := command.ParseProfile(cmd, source)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +124,7 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.ProfileT
 		return nil, err
 	}
 	if warning := checkreport.StorageWarning(p.Workload); warning != "" {
-		printLines(cmd, "warning: ", []string{warning})
+		command.PrintLines(cmd, "warning: ", []string{warning})
 	}
 	if reflect.DeepEqual(p.Workload, originalWorkload) {
 		return source.Text, nil
@@ -156,36 +155,4 @@ func yamlComments(extras workloadExtras) []byte {
 		comments = fmt.Appendf(comments, "# assumes %s\n", escape.Terminal(assumption))
 	}
 	return comments
-}
-
-// readProfileSource returns the unparsed text of a built-in profile or a file, which may be a pipe.
-func readProfileSource(ctx context.Context, name string) (profiles.ProfileText, error) {
-	var source profiles.ProfileText
-	err := cmderr.Interruptible(ctx, func() (err error) {
-		source, err = profiles.Read(name)
-		return cmderr.AsUsage(err)
-	})
-	if err != nil {
-		return profiles.ProfileText{}, err
-	}
-	return source, nil
-}
-
-// loadProfile reads and parses a built-in profile or a profile file.
-func loadProfile(cmd *cobra.Command, name string) (*profiles.Profile, error) {
-	source, err := readProfileSource(cmd.Context(), name)
-	if err != nil {
-		return nil, err
-	}
-	return parseProfile(cmd, source)
-}
-
-// parseProfile parses a profile, and prints its warnings. An invalid one is a usage error.
-func parseProfile(cmd *cobra.Command, source profiles.ProfileText) (*profiles.Profile, error) {
-	p, err := source.Parse()
-	if err != nil {
-		return nil, cmderr.AsUsage(err)
-	}
-	printLines(cmd, "warning: ", p.Warnings)
-	return p, nil
 }

@@ -75,7 +75,7 @@ func (f *reportFlags) resolvePath(cmd *cobra.Command, args []string) (string, er
 	if len(args) == 1 {
 		return args[0], nil
 	}
-	path, err := latestRunPath()
+	path, err := command.LatestRunPath()
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"storebench/internal/doctor/doctorcmd"
 	"storebench/internal/engine/worker"
 	"storebench/internal/faultfs/simulatecmd"
+	"storebench/internal/k8s/k8scmd"
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/powercut/powercutcmd"
@@ -53,16 +53,16 @@ WriteFullState, and whether the volume can sustain your JetStream workload.`,
 	}
 	root.SetVersionTemplate("{{.Version}}")
 	root.Flags().Bool("version", false, "print the version") // without cobra's -v, which is --verbose elsewhere
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(command.FlagError)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { writeHelp(cmd.OutOrStdout(), cmd) })
 
-	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), newK8s())
+	addGroup(root, "Choose a volume:", newCheck(), newBench(), newPlan(), k8scmd.New(newPodCheck))
 	addGroup(root, "Diagnose an incident:", doctorcmd.New())
 	addGroup(root, "Saved runs:", newReport(), newCompare())
 	addGroup(root, "Other commands:", simulatecmd.New(), powercutcmd.New(), newProfiles(), newClean(), newVersion())
 	root.SetHelpCommandGroupID("Other commands:")
 	root.SetCompletionCommandGroupID("Other commands:")
-	root.AddCommand(newWorker(), newRaftServer(), newHold())
+	root.AddCommand(newWorker(), newRaftServer(), k8scmd.NewHold())
 
 	wrapArgErrors(root)
 	return root
@@ -102,7 +102,7 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 	var names []string
 	for _, sub := range cmd.Commands() {
 		if slices.Contains(sub.SuggestFor, typed) {
-			return didYouMean(sub.Name())
+			return command.DidYouMean(sub.Name())
 		}
 		if sub.IsAvailableCommand() {
 			names = append(names, sub.Name())
@@ -113,17 +113,9 @@ func suggestCommand(cmd *cobra.Command, args []string) string {
 	}
 	isPath := strings.ContainsRune(typed, filepath.Separator)
 	if isPath && !cmd.HasParent() {
-		return didYouMean(escape.ShellJoin("check", typed))
+		return command.DidYouMean(escape.ShellJoin("check", typed))
 	}
-	return didYouMean(suggest.Nearest(typed, names))
-}
-
-// didYouMean returns a hint to append to an error message, or "" if there is no suggestion.
-func didYouMean(suggestion string) string {
-	if suggestion == "" {
-		return ""
-	}
-	return fmt.Sprintf(" (did you mean %q?)", suggestion)
+	return command.DidYouMean(suggest.Nearest(typed, names))
 }
 
 // newWorker returns the hidden command that runs a worker.

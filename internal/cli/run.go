@@ -62,9 +62,9 @@ func (f *runFlags) addTo(cmd *cobra.Command, durationUsage string, formats []str
 		"profile `NAME` or file, such as quick\n. A profile sets the base workload, the steps and the thresholds. Built in: "+
 			strings.Join(profiles.Names(), ", "))
 	command.AddFlag(cmd, &f.duration, "duration", runDuration, durationUsage)
-	command.AddFlag(cmd, &f.natsServer, "nats-server", nonEmpty,
+	command.AddFlag(cmd, &f.natsServer, "nats-server", command.NonEmpty,
 		"run the test cluster with the nats-server binary at `PATH`, 2.10 or newer (default: built in)")
-	command.AddFlag(cmd, &f.memoryDir, "memory-dir", nonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
+	command.AddFlag(cmd, &f.memoryDir, "memory-dir", command.NonEmpty, "`DIR` for the test cluster's other servers (default: /dev/shm)")
 	command.AddFlag(cmd, &f.reserve, "min-free", parseReserve,
 		"free space to leave on the volume: a `SIZE` or a percentage (default 5%); 0 also permits a thin pool whose free space is unknown")
 	cmd.Flags().Var(&command.ParsedValue{Parse: f.addLabel}, "label", "label the run with `KEY=VALUE` (repeatable)")
@@ -106,7 +106,7 @@ func (f *runFlags) request(cmd *cobra.Command, forCluster bool) (req engine.Requ
 	}
 	req.Profile = f.loadedProfile
 	if req.Profile == nil {
-		req.Profile, err = loadProfile(cmd, f.profile)
+		req.Profile, err = command.LoadProfile(cmd, f.profile)
 		if err != nil {
 			return req, fmt.Errorf("--profile: %w", err)
 		}
@@ -221,11 +221,11 @@ func (f *runFlags) runAndReport(
 	// A closed pipe, as with head or less, must not kill the run: that would lose the result
 	// and leave the scratch directory behind.
 	signal.Ignore(syscall.SIGPIPE)
-	progress := newProgress(os.Stderr, f.out.Quiet, status)
-	r.Observe = progress.observe
-	r.ObserveLive = progress.setLive
+	progress := command.NewProgress(os.Stderr, f.out.Quiet, status)
+	r.Observe = progress.Observe
+	r.ObserveLive = progress.SetLive
 	file, err := execute(ctx)
-	progress.end()
+	progress.End()
 	if err != nil && ctx.Err() != nil {
 		return command.CodeError(command.ExitInterrupted)
 	}
@@ -238,6 +238,6 @@ func (f *runFlags) runAndReport(
 	if f.gated != nil {
 		writeErr = errors.Join(writeErr, f.gated.confirmSaved(f.out.Quiet))
 	}
-	saveForReport(ctx, *result.File, !f.out.Quiet)
+	command.SaveForReport(ctx, *result.File, !f.out.Quiet)
 	return command.FinalError(writeErr, f.out.ExitError(result))
 }

@@ -34,7 +34,7 @@ func (f *sshFlags) addTo(cmd *cobra.Command) {
 	command.AddFlag(cmd, &f.sudo, "sudo", userName,
 		"on other hosts, run as root, or as USER with --sudo=USER\n. sudo must not ask for a password")
 	cmd.Flags().Lookup("sudo").NoOptDefVal = defaultSudoUser
-	command.AddRepeatedFlag(cmd, &f.binaries, "remote-binary", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.binaries, "remote-binary", command.NonEmpty,
 		"copy the storebench at `PATH` to the hosts of its platform, instead of this program")
 }
 

@@ -137,7 +137,7 @@ func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	if !inCapacity || !inMeasurements {
 		t.Errorf("the report does not have 3,000 IOPS in both places:\n%s", text)
 	}
-	saved, err := saveInDir(t.Context(), t.TempDir(), collapsed.Whole())
+	saved, err := command.SaveInDir(t.Context(), t.TempDir(), collapsed.Whole())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,25 +56,14 @@ func instanceTypeName(text string) (string, error) {
 	instance, listed := volumetype.FindInstance(text)
 	if !listed {
 		return "", fmt.Errorf("unknown instance type %q%s; for one that is not listed, name a type with the same or lower "+
-			"disk limits, or use %s if you know that it suffices", text, didYouMean(volumetype.NearestInstance(text)), results.OtherInstanceType)
+			"disk limits, or use %s if you know that it suffices", text, command.DidYouMean(volumetype.NearestInstance(text)), results.OtherInstanceType)
 	}
 	return instance.Name, nil
 }
 
-// checkSameVendor returns a usage error if the types of a volume and of an instance are from different vendors.
-func checkSameVendor(volumeType, instanceType string) error {
-	t, unknownErr := volumetype.Find(volumeType)
-	instance, listed := volumetype.FindInstance(instanceType)
-	if unknownErr != nil || !listed || t.Vendor == instance.Vendor {
-		return nil
-	}
-	return cmderr.Usagef("%s is a volume type of %s, but %s is an instance type of %s: change --volume-type or --instance-type",
-		t.Name, t.Vendor, instance.Name, instance.Vendor)
-}
-
 // validate returns a usage error if the type is not offered for the instance, or in the size.
 func (f *volumeTypeFlags) validate() error {
-	if err := checkSameVendor(f.name, f.instance); err != nil {
+	if err := command.CheckSameVendor(f.name, f.instance); err != nil {
 		return err
 	}
 	t, unknownErr := volumetype.Find(f.name)
@@ -111,7 +100,7 @@ func (f *volumeTypeFlags) applyTo(file results.File) error {
 	for _, run := range file.Runs() {
 		run.GivenInstanceType = cmp.Or(f.instance, run.GivenInstanceType)
 		run.SetVolumeType(f.name, int64(f.size))
-		if err := checkSameVendor(run.KnownType().Name, run.GivenInstanceType); err != nil { // one may be the saved one
+		if err := command.CheckSameVendor(run.KnownType().Name, run.GivenInstanceType); err != nil { // one may be the saved one
 			return err
 		}
 	}

@@ -78,7 +78,7 @@ func (f *planFlags) readCheck(cmd *cobra.Command, path string) (*results.Check, 
 // workload.
 func (f *planFlags) requestOnTopOf(cmd *cobra.Command, saved *results.Run) (_ engine.Request, err error) {
 	f.host = &saved.Host
-	f.loadedProfile, err = loadProfile(cmd, f.profile)
+	f.loadedProfile, err = command.LoadProfile(cmd, f.profile)
 	if err != nil {
 		return engine.Request{}, err
 	}

@@ -18,7 +18,6 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/text/cmderr"
-	"storebench/internal/text/escape"
 	"storebench/internal/text/units"
 	"storebench/internal/upstream"
 )
@@ -66,22 +65,22 @@ var groupFlags = []groupFlag{
 		"rate of gets of random keys or messages (default 0)\n, in `GETS/S` over all streams"),
 	fieldFlag("size", messageSize, func(g *streamGroup) *units.Size { return &g.Size },
 		"message `SIZE`, such as 512 or 2KiB (default 1KiB)\n; 1K and 1kB are 1000"),
-	fieldFlag("streams", wholeNumber(1, workload.MaxCount), func(g *streamGroup) *int { return &g.Count },
+	fieldFlag("streams", command.WholeNumber(1, workload.MaxCount), func(g *streamGroup) *int { return &g.Count },
 		"`N` streams (default 4)"),
-	fieldFlag("consumers", wholeNumber(0, workload.MaxCount),
+	fieldFlag("consumers", command.WholeNumber(0, workload.MaxCount),
 		func(g *streamGroup) *int { return &g.FirstConsumers().Count }, "`N` consumers over all streams (default 43)"),
 	fieldFlag("fanout", positiveNumber, func(g *streamGroup) *float64 { return &g.FirstConsumers().Fanout },
 		"`N` consumers per message (default 1)\n; without filters, that is consumers / streams"),
-	fieldFlag("replicas", wholeNumber(1, workload.MaxReplicas), func(g *streamGroup) *int { return &g.Replicas },
+	fieldFlag("replicas", command.WholeNumber(1, workload.MaxReplicas), func(g *streamGroup) *int { return &g.Replicas },
 		"`N` replicas, 1 to 5 (default 3)"),
 	fieldFlag("stored", command.StorageSize, func(g *streamGroup) *units.Size { return &g.Stored },
 		"total `SIZE` of the full streams, such as 200GiB\n (default: what their limits allow)"),
-	fieldFlag("keys", wholeNumber(1, workload.MaxKeys), func(g *streamGroup) *int { return &g.Keys },
+	fieldFlag("keys", command.WholeNumber(1, workload.MaxKeys), func(g *streamGroup) *int { return &g.Keys },
 		"`N` keys over all KV buckets\n or streams, each with one value unless --kind or --stream-config specifies "+
 			"otherwise (default for kv: as many as fill --stored, or 10,000)"),
 	fieldFlag("erase-rate", messageRate, func(g *streamGroup) *float64 { return &g.EraseRate },
 		"rate at which messages are deleted and securely erased, in `MSG/S` over all streams. It cannot exceed --rate").asRare(),
-	fieldFlag("atomic-batch", wholeNumber(1, workload.MaxAtomicBatch),
+	fieldFlag("atomic-batch", command.WholeNumber(1, workload.MaxAtomicBatch),
 		func(g *streamGroup) *int { return &g.AtomicBatch }, "publish in atomic batches of `N` messages").asRare(),
 	fieldFlag("compression", command.OneOf(workload.CompressionNone, workload.CompressionS2),
 		func(g *streamGroup) *string { return &g.Config.Compression },
@@ -205,15 +204,15 @@ func (f *workloadFlags) addVersionAndSync(cmd *cobra.Command) {
 func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	f.addGroupFlagsExcept(cmd)
 	f.addVersionAndSync(cmd)
-	command.AddRepeatedFlag(cmd, &f.from.Locations, "workload-from", nonEmpty,
+	command.AddRepeatedFlag(cmd, &f.from.Locations, "workload-from", command.NonEmpty,
 		"read the workload from definitions or a cluster\n. `SOURCE` is a file, a directory or - with NACK resources or "+
 			"configurations of the nats CLI; a file from /jsz, nats stream info --json or nats consumer info --json; "+
 			"or nats://HOST, a nats CLI context or a monitoring port (nats-0:8222)")
-	command.AddFlag(cmd, &f.servers, "servers", wholeNumber(1, workload.MaxServers),
+	command.AddFlag(cmd, &f.servers, "servers", command.WholeNumber(1, workload.MaxServers),
 		"spread the streams over a cluster of `N` servers\n. The workload is then that of the busiest server while another "+
 			"is down (default: the servers that --workload-from shows, or else one server holds all streams)")
-	command.AddFlag(cmd, &f.from.Creds, "creds", nonEmpty, "credentials `FILE` for --workload-from nats://HOST")
-	command.AddFlag(cmd, &f.natsConfig, "nats-config", nonEmpty,
+	command.AddFlag(cmd, &f.from.Creds, "creds", command.NonEmpty, "credentials `FILE` for --workload-from nats://HOST")
+	command.AddFlag(cmd, &f.natsConfig, "nats-config", command.NonEmpty,
 		"read the server settings from this nats.conf\n. If DIR is omitted, the store_dir in `FILE` is used")
 	command.AddFlag(cmd, &f.cipher, "cipher", cipherName, "encryption `CIPHER`: none (default), chacha or aes")
 	command.AddFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
@@ -284,7 +283,7 @@ func (f *workloadFlags) apply(
 		if !forCluster {
 			notes = append(notes, f.serverNotes(found.Server, hasConfig)...)
 		}
-		printLines(cmd, "", notes)
+		command.PrintLines(cmd, "", notes)
 		extras.notes = []string{"workload discovered from " + strings.Join(notes, "; ")}
 	}
 
@@ -377,13 +376,6 @@ func (f *workloadFlags) assumeUnused(w *workload.Workload, found []workload.Allo
 		}
 	}
 	return w.AssumeUnused(allowances)
-}
-
-// printLines prints text from a file or a server to stderr, each line after a prefix.
-func printLines(cmd *cobra.Command, prefix string, lines []string) {
-	for _, line := range lines {
-		fmt.Fprintln(cmd.ErrOrStderr(), prefix+escape.Terminal(line))
-	}
 }
 
 // checkConsistent returns a usage error if the settings of w contradict each other. Each flag has already been
@@ -540,7 +532,7 @@ func (f *workloadFlags) readConfig(
 	default:
 		return nil, nil
 	}
-	printLines(cmd, "warning: ", conf.Notes)
+	command.PrintLines(cmd, "warning: ", conf.Notes)
 	if err != nil {
 		return nil, err
 	}

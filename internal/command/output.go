@@ -362,3 +362,10 @@ func (o *Outputs) annotate(r report.Report) error {
 	}
 	return r.Write(os.Stderr, githubFormat, o.options())
 }
+
+// PrintLines prints text from a file or a server to stderr, each line after a prefix.
+func PrintLines(cmd *cobra.Command, prefix string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintln(cmd.ErrOrStderr(), prefix+escape.Terminal(line))
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/results/volumetype"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/suggest"
 	"storebench/internal/text/units"
 )
@@ -84,4 +86,45 @@ func OneOf(choices ...string) Parser[string] {
 		return "", fmt.Errorf("expected %s or %s%s",
 			strings.Join(choices[:last], ", "), choices[last], suggest.Hint(text, choices))
 	}
+}
+
+// WholeNumber returns a parser of whole numbers from low to high, inclusive.
+func WholeNumber(low, high int) Parser[int] {
+	return func(text string) (int, error) {
+		number, err := units.ParseCount(text)
+		if err != nil || number < int64(low) || number > int64(high) {
+			return 0, Expected(err, fmt.Sprintf("a whole number from %d to %s", low, units.Comma(int64(high))))
+		}
+		return int(number), nil
+	}
+}
+
+// NonEmpty rejects an empty value, as from an unset shell variable.
+func NonEmpty(text string) (string, error) {
+	if text == "" {
+		return "", errors.New("empty value; set it or omit the flag")
+	}
+	return text, nil
+}
+
+// Percentage parses a percentage such as 20% as a fraction. It returns a pointer so that 0% differs from a
+// flag that was not given.
+func Percentage(text string) (*float64, error) {
+	const maxFraction = 1e4
+	fraction, err := units.ParsePercentage(text)
+	if err != nil || fraction < 0 || fraction >= maxFraction {
+		return nil, Expected(err, "a percentage such as 20%")
+	}
+	return &fraction, nil
+}
+
+// CheckSameVendor returns a usage error if the types of a volume and of an instance are from different vendors.
+func CheckSameVendor(volumeType, instanceType string) error {
+	t, unknownErr := volumetype.Find(volumeType)
+	instance, listed := volumetype.FindInstance(instanceType)
+	if unknownErr != nil || !listed || t.Vendor == instance.Vendor {
+		return nil
+	}
+	return cmderr.Usagef("%s is a volume type of %s, but %s is an instance type of %s: change --volume-type or --instance-type",
+		t.Name, t.Vendor, instance.Name, instance.Vendor)
 }

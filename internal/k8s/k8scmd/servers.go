@@ -1,4 +1,4 @@
-package cli
+package k8scmd
 
 // This file has the part of k8s check for a workload with several servers, whose check runs in this process.
 
@@ -24,7 +24,7 @@ import (
 const serverJobTTL = time.Minute
 
 // prepareServers adapts the options of the jobs to the workload's number of servers.
-func (f *k8sCheckFlags) prepareServers() error {
+func (f *CheckFlags) prepareServers() error {
 	f.Servers = f.servers()
 	if f.serverFlag > 0 && f.Servers > 0 && f.serverFlag != f.Servers {
 		return cmderr.Usagef("--servers is %d before -- and %d after it: pass it once", f.serverFlag, f.Servers)
@@ -33,38 +33,41 @@ func (f *k8sCheckFlags) prepareServers() error {
 		f.Wait = f.wait
 		f.TTL = serverJobTTL
 		// The pods end with their check, so the deadline only has to be too long for any check.
-		f.Deadline += f.checkTime
+		f.Deadline += f.CheckTime
 	}
 	return nil
 }
 
 // checkTogether runs storebench check with the given flags on the volumes of several pods.
-func (f *k8sCheckFlags) checkTogether(ctx context.Context, args []string, volumes []runner.Location) (*results.Check, error) {
-	var flags checkFlags
-	cmd := flags.command()
+func (f *CheckFlags) checkTogether(ctx context.Context, args []string, volumes []runner.Location) (*results.Check, error) {
+	check := f.NewCheck()
+	cmd := check.Command()
 	cmd.SetContext(ctx)
 	cmd.SetErr(io.Discard) // parseCheckArgs has shown the notes on the workload
 	if err := cmd.ParseFlags(args); err != nil {
 		return nil, err
 	}
-	// A check changes its profile, so each needs its own copy.
-	flags.profile = f.Profile
-	if f.ProfileText != nil {
-		profile, err := profiles.Parse(f.Profile, f.ProfileText)
-		if err != nil {
-			return nil, err
-		}
-		flags.loadedProfile = profile
+	profile, err := f.newProfile()
+	if err != nil {
+		return nil, err
 	}
-	req, err := flags.volumesRequest(cmd, volumes)
+	req, err := check.RequestTogether(cmd, profile, volumes)
 	if err != nil {
 		return nil, err
 	}
 	return engine.Check(ctx, req)
 }
 
-// newHold returns the hidden command that keeps the pod of a server running.
-func newHold() *cobra.Command {
+// newProfile returns a copy of the profile, because a check changes its own.
+func (f *CheckFlags) newProfile() (*profiles.Profile, error) {
+	if f.ProfileText != nil {
+		return profiles.Parse(f.Profile, f.ProfileText)
+	}
+	return profiles.Load(f.Profile)
+}
+
+// NewHold returns the hidden command that keeps the pod of a server running.
+func NewHold() *cobra.Command {
 	return &cobra.Command{
 		Use:    manifest.HoldCommand + " WAIT",
 		Hidden: true,

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -25,12 +25,12 @@ func TestProgressEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			term := clitest.OpenTerminal(t)
 			synctest.Test(t, func(t *testing.T) {
-				view := newProgress(term.TTY, false, "starting")
+				view := NewProgress(term.TTY, false, "starting")
 				for _, event := range events {
-					view.observe(event)
+					view.Observe(event)
 					time.Sleep(3 * time.Second)
 				}
-				view.end()
+				view.End()
 				fmt.Fprintln(term.TTY, "the report")
 				time.Sleep(time.Minute)
 			})
@@ -51,11 +51,11 @@ func TestProgressEnds(t *testing.T) {
 func TestProgressFollowsTime(t *testing.T) {
 	term := clitest.OpenTerminal(t)
 	synctest.Test(t, func(t *testing.T) {
-		view := newProgress(term.TTY, false, "starting")
-		view.observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})
-		view.setLive(activity.Reading{Unit: activity.Operations, Rate: 200})
+		view := NewProgress(term.TTY, false, "starting")
+		view.Observe(runner.Progress{Step: "mixed", Round: 1, Rounds: 1, Remaining: 4 * time.Second})
+		view.SetLive(activity.Reading{Unit: activity.Operations, Rate: 200})
 		time.Sleep(2500 * time.Millisecond)
-		view.end()
+		view.End()
 	})
 	shown := term.Close()
 	for _, want := range []string{"about 4s left: mixed", "about 2s left: mixed  200 ops/s", " 50%"} {
@@ -73,15 +73,15 @@ func TestProgressLines(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Test(t, func(*testing.T) {
-			view := newProgress(out, false, "starting")
+			view := NewProgress(out, false, "starting")
 			for round := 1; round <= 3600; round++ {
-				view.observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Remaining: time.Duration(3601-round) * time.Second})
+				view.Observe(runner.Progress{Step: "mixed", Round: round, Rounds: 3600, Remaining: time.Duration(3601-round) * time.Second})
 				if round%incidentEvery == 0 {
-					view.observe(runner.Progress{Note: "I/O error", Incident: true})
+					view.Observe(runner.Progress{Note: "I/O error", Incident: true})
 				}
 				time.Sleep(time.Second)
 			}
-			view.end()
+			view.End()
 		})
 		out.Close()
 		printed, err := os.ReadFile(out.Name())
@@ -122,7 +122,7 @@ func TestProgressLineFits(t *testing.T) {
 
 func TestPercentageNeverFalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &progressView{}
+		v := &Progress{}
 		var shown []int
 		for _, remaining := range []time.Duration{40, 30, 60, 5, 100} {
 			v.setEstimate(runner.Progress{Step: "workload", Remaining: remaining * time.Second})
@@ -138,7 +138,7 @@ func TestPercentageNeverFalls(t *testing.T) {
 
 func TestOverrunLeavesTheLaterRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &progressView{}
+		v := &Progress{}
 		v.setEstimate(runner.Progress{Step: "workload", Remaining: 40 * time.Second, RoundTime: 10 * time.Second})
 		time.Sleep(time.Minute)
 		if line, _ := v.state.estimate(); line != " 25%  over 30s left: " {

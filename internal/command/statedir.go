@@ -1,26 +1,46 @@
-package cli
+package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"time"
 
-	"storebench/internal/command"
+	"storebench/internal/report"
 	"storebench/internal/results"
 	"storebench/internal/text/cmderr"
 	"storebench/internal/text/escape"
 )
 
+// safeName matches the run IDs and labels that may become part of a file name. Both come from a pod's log,
+// which is untrusted.
+var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
+
+// SaveInDir saves a run as dir/[CLASS-]ID.json.zst and returns that path.
+func SaveInDir(ctx context.Context, dir string, check *results.Check) (string, error) {
+	run := check.Recording()
+	if !safeName.MatchString(run.ID) {
+		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
+	}
+	name := run.ID
+	if class := cmp.Or(run.Labels["storage-class"], run.Labels["class"]); safeName.MatchString(class) {
+		name = class + "-" + name
+	}
+	path := filepath.Join(dir, name+".json.zst")
+	return path, SaveRun(ctx, path, report.FileOf(check))
+}
+
 // errNoHome means that there is no default directory of result files, as in a container.
 var errNoHome = errors.New("there is no home directory for result files: set XDG_STATE_HOME")
 
-// runsDir returns the default directory of result files: storebench/runs under $XDG_STATE_HOME, or else under
+// RunsDir returns the default directory of result files: storebench/runs under $XDG_STATE_HOME, or else under
 // ~/.local/state (on Windows, under the user's cache directory).
-func runsDir() (string, error) {
+func RunsDir() (string, error) {
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "storebench", "runs"), nil
 	}
@@ -35,38 +55,38 @@ func runsDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "storebench", "runs"), nil
 }
 
-// saveForReport saves a result in runsDir, where report finds the latest run. It prints a failure, which does not affect
+// SaveForReport saves a result in RunsDir, where report finds the latest run. It prints a failure, which does not affect
 // the exit code. With announce, it also prints a success.
-func saveForReport(ctx context.Context, file results.File, announce bool) {
+func SaveForReport(ctx context.Context, file results.File, announce bool) {
 	path, err := saveInStateDir(ctx, file)
 	switch {
 	case errors.Is(err, errNoHome):
 		// This is normal in a container, so nothing is printed.
 	case err != nil:
-		fmt.Fprintf(os.Stderr, "storebench: cannot save the result for storebench report: %s\n", command.ErrorText(err))
+		fmt.Fprintf(os.Stderr, "storebench: cannot save the result for storebench report: %s\n", ErrorText(err))
 	case announce:
 		fmt.Fprintln(os.Stderr, "Result saved. Details:", escape.Terminal(escape.ShellJoin("storebench", "report", "-v", path)))
 	}
 }
 
-// saveInStateDir saves a result in runsDir, and returns its path.
+// saveInStateDir saves a result in RunsDir, and returns its path.
 func saveInStateDir(ctx context.Context, result results.File) (string, error) {
-	dir, err := runsDir()
+	dir, err := RunsDir()
 	if err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, result.Recording().ID+".json.zst")
-	return path, command.SaveRun(ctx, path, result)
+	return path, SaveRun(ctx, path, result)
 }
 
-// latestRunPath returns the result file in runsDir that was saved last. It also looks in the subdirectories, where
+// LatestRunPath returns the result file in RunsDir that was saved last. It also looks in the subdirectories, where
 // k8s check saves its runs.
-func latestRunPath() (string, error) {
-	dir, err := runsDir()
+func LatestRunPath() (string, error) {
+	dir, err := RunsDir()
 	if err != nil {
 		return "", err
 	}
-	paths, err := new(command.ResultFinder).Below(dir)
+	paths, err := new(ResultFinder).Below(dir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", err
 	}

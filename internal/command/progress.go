@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -11,7 +11,6 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
 
-	"storebench/internal/command"
 	"storebench/internal/engine/runner"
 	"storebench/internal/probes/activity"
 	"storebench/internal/report/page"
@@ -32,9 +31,9 @@ const redrawInterval = 100 * time.Millisecond
 // defaultColumns is the width of a terminal that does not report its size.
 const defaultColumns = 80
 
-// progressView shows the progress of a run on stderr: one updating line on a terminal, a few lines
+// Progress shows the progress of a run on stderr: one updating line on a terminal, a few lines
 // elsewhere, and only notes if quiet. observe and end must be called from one goroutine.
-type progressView struct {
+type Progress struct {
 	out   *os.File
 	quiet bool
 	// redraws is set if out is a terminal and quiet is not set. Then only the draw goroutine writes to out,
@@ -66,9 +65,9 @@ type progressState struct {
 	live          activity.Reading
 }
 
-// newProgress starts a progress display with an initial message.
-func newProgress(out *os.File, quiet bool, message string) *progressView {
-	v := &progressView{out: out, quiet: quiet, ended: make(chan struct{}), state: progressState{step: message}}
+// NewProgress starts a progress display with an initial message.
+func NewProgress(out *os.File, quiet bool, message string) *Progress {
+	v := &Progress{out: out, quiet: quiet, ended: make(chan struct{}), state: progressState{step: message}}
 	v.redraws = !quiet && page.IsTerminal(out)
 	if v.redraws {
 		progressShown.Store(true)
@@ -77,8 +76,8 @@ func newProgress(out *os.File, quiet bool, message string) *progressView {
 	return v
 }
 
-// observe displays a progress event of the runner: a note, a status or a new time estimate.
-func (v *progressView) observe(p runner.Progress) {
+// Observe displays a progress event of the runner: a note, a status or a new time estimate.
+func (v *Progress) Observe(p runner.Progress) {
 	// Both texts may quote file names and errors.
 	p.Step = escape.Terminal(p.Step)
 	p.Note = escape.Terminal(p.Note)
@@ -86,7 +85,7 @@ func (v *progressView) observe(p runner.Progress) {
 	case p.Note != "":
 		v.showNote(p.Note, p.Incident)
 	case p.Rounds == 0: // no round is running
-		v.setStatus("%s", p.Step)
+		v.SetStatus("%s", p.Step)
 	default:
 		state := v.setEstimate(p)
 		if !v.redraws && !v.quiet {
@@ -97,7 +96,7 @@ func (v *progressView) observe(p runner.Progress) {
 
 // showNote prints a note, or queues it for draw. Beyond maxLines, the note of an incident is dropped, because
 // the report repeats it.
-func (v *progressView) showNote(note string, isIncident bool) {
+func (v *Progress) showNote(note string, isIncident bool) {
 	if v.redraws {
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -110,7 +109,7 @@ func (v *progressView) showNote(note string, isIncident bool) {
 }
 
 // setEstimate records the current step and the estimated end of the run, and returns the new state.
-func (v *progressView) setEstimate(p runner.Progress) progressState {
+func (v *Progress) setEstimate(p runner.Progress) progressState {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.state.percentBefore = v.state.percent()
@@ -127,15 +126,15 @@ func (v *progressView) setEstimate(p runner.Progress) progressState {
 	return v.state
 }
 
-// setLive shows the rate and latency of the running step on a terminal.
-func (v *progressView) setLive(reading activity.Reading) {
+// SetLive shows the rate and latency of the running step on a terminal.
+func (v *Progress) SetLive(reading activity.Reading) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.state.live = reading
 }
 
-// setStatus shows a message in place of the estimate on a terminal.
-func (v *progressView) setStatus(format string, args ...any) {
+// SetStatus shows a message in place of the estimate on a terminal.
+func (v *Progress) SetStatus(format string, args ...any) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.state = progressState{step: fmt.Sprintf(format, args...), percentBefore: v.state.percent()}
@@ -143,7 +142,7 @@ func (v *progressView) setStatus(format string, args ...any) {
 
 // printProgress prints a progress line if one is due. The first is due at once. The remaining lines are
 // spread evenly until the estimated end of the run, at least a second apart.
-func (v *progressView) printProgress(state progressState) {
+func (v *Progress) printProgress(state progressState) {
 	linesLeft := min(maxProgressLines-v.progressLines, maxLines-v.lines)
 	if linesLeft <= 0 {
 		return
@@ -161,13 +160,13 @@ func (v *progressView) printProgress(state progressState) {
 	v.lastProgressAt = time.Now()
 }
 
-func (v *progressView) println(line string) {
+func (v *Progress) println(line string) {
 	v.lines++
 	_, _ = fmt.Fprintln(v.out, line)
 }
 
 // draw keeps the progress line current, below any notes, and erases it when the view ends.
-func (v *progressView) draw() {
+func (v *Progress) draw() {
 	erase := "\r" + text.EraseLine.Sprint() // also removes an echoed ^C
 	shown := ""
 	for ended := false; !ended; {
@@ -189,7 +188,7 @@ func (v *progressView) draw() {
 }
 
 // takeUpdate returns the state, and the notes since the previous call.
-func (v *progressView) takeUpdate() (progressState, []string) {
+func (v *Progress) takeUpdate() (progressState, []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	notes := v.notes
@@ -199,7 +198,7 @@ func (v *progressView) takeUpdate() (progressState, []string) {
 
 // width returns the number of columns that the progress line may use. It leaves room for an echoed ^C,
 // because a line that has wrapped cannot be erased.
-func (v *progressView) width() int {
+func (v *Progress) width() int {
 	columns, _, err := term.GetSize(int(v.out.Fd()))
 	if err != nil || columns == 0 {
 		columns = defaultColumns
@@ -207,8 +206,8 @@ func (v *progressView) width() int {
 	return max(1, columns-len("^C"))
 }
 
-// end erases the progress line. It waits for draw to return, which could otherwise erase later output.
-func (v *progressView) end() {
+// End erases the progress line. It waits for draw to return, which could otherwise erase later output.
+func (v *Progress) End() {
 	close(v.ended)
 	v.drawing.Wait()
 	progressShown.Store(false)
@@ -302,14 +301,14 @@ func formatReading(r activity.Reading) (rate, meanLatency, maxLatency string) {
 	return rate, meanLatency, maxLatency
 }
 
-var markWorkerIdle = sync.OnceFunc(func() { close(command.WorkerIdle) })
+var markWorkerIdle = sync.OnceFunc(func() { close(WorkerIdle) })
 
 // progressShown is set while a progress line is on the terminal.
 var progressShown atomic.Bool
 
-// printWaiting is worker.OnIdle. It closes WorkerIdle, and prints that a worker is blocked on the named file
+// PrintWaiting is worker.OnIdle. It closes WorkerIdle, and prints that a worker is blocked on the named file
 // or volume, unless a progress line is shown.
-func printWaiting(name string) {
+func PrintWaiting(name string) {
 	markWorkerIdle()
 	if !progressShown.Load() {
 		fmt.Fprintf(os.Stderr, "storebench: waiting for %s\n", escape.Terminal(name))

@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"storebench/internal/command"
 	"storebench/internal/text/cmderr"
 	"storebench/internal/text/suggest"
 )
@@ -18,9 +17,9 @@ import (
 // leadingZero matches a list item such as the 096 of 4,096, whose comma was meant as a thousands separator.
 var leadingZero = regexp.MustCompile(`^0\d`)
 
-// addListFlag adds a flag of comma-separated items, which are appended to *values each time that it is given.
+// AddListFlag adds a flag of comma-separated items, which are appended to *values each time that it is given.
 // example is a valid list, for error messages.
-func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem command.Parser[T], example, usage string) {
+func AddListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem Parser[T], example, usage string) {
 	parseAndAppend := func(text string) ([]T, error) {
 		list := *values
 		for item := range strings.SplitSeq(text, ",") {
@@ -36,11 +35,11 @@ func addListFlag[T any](cmd *cobra.Command, values *[]T, name string, parseItem 
 		}
 		return list, nil
 	}
-	command.AddFlag(cmd, values, name, parseAndAppend, usage)
+	AddFlag(cmd, values, name, parseAndAppend, usage)
 }
 
-// flagError turns an error of the flag parser into a one-line usage error.
-func flagError(cmd *cobra.Command, err error) error {
+// FlagError turns an error of the flag parser into a one-line usage error.
+func FlagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name, _, hasValue := strings.Cut(unknown.GetSpecifiedName(), " ")
 		if hasValue && cmd.Flags().Lookup(name) != nil {
@@ -68,8 +67,8 @@ func invalidValueReason(invalid *pflag.InvalidValueError) error {
 	return invalid.Unwrap()
 }
 
-// flagHints has our flag and a sample value for the flags that users know from other tools, or are likely to guess.
-var flagHints = map[string]struct{ flag, value string }{
+// FlagHints has our flag and a sample value for the flags that users know from other tools, or are likely to guess.
+var FlagHints = map[string]struct{ Flag, Value string }{
 	// The flags of nats stream add, nats consumer add and nats kv add that change a workload.
 	"retention":            {"kind", "workqueue"},
 	"max-age":              {"stream-config", "max_age=7d"},
@@ -94,22 +93,22 @@ var flagHints = map[string]struct{ flag, value string }{
 	"quick":   {"profile", "quick"},
 }
 
-// suggestFlag returns a hint for an unknown flag, or "". For one of flagHints, the hint shows how cmd takes
+// suggestFlag returns a hint for an unknown flag, or "". For one of FlagHints, the hint shows how cmd takes
 // that setting. For any other flag, it names a similar one.
 func suggestFlag(cmd *cobra.Command, name string) string {
-	ours, found := flagHints[name]
-	if found && cmd.Flags().Lookup(ours.flag) != nil {
-		return fmt.Sprintf("; write it like --%s %s", ours.flag, ours.value)
+	ours, found := FlagHints[name]
+	if found && cmd.Flags().Lookup(ours.Flag) != nil {
+		return fmt.Sprintf("; write it like --%s %s", ours.Flag, ours.Value)
 	}
 	if name == "storage-class" {
-		return didYouMean("storebench k8s check --storage-class CLASS")
+		return DidYouMean("storebench k8s check --storage-class CLASS")
 	}
 	if name == "s" || name == "server" {
 		switch {
 		case strings.Contains(cmd.Use, "nats://HOST"), cmd.Name() == "doctor":
-			return didYouMean(cmd.Name() + " nats://HOST")
+			return DidYouMean(cmd.Name() + " nats://HOST")
 		case cmd.Flags().Lookup("workload-from") != nil:
-			return didYouMean("--workload-from nats://HOST")
+			return DidYouMean("--workload-from nats://HOST")
 		}
 		return ""
 	}
@@ -120,13 +119,13 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 		}
 	})
 	if near := suggest.Nearest(name, names); near != "" {
-		return didYouMean("--" + near)
+		return DidYouMean("--" + near)
 	}
 	return ""
 }
 
-// givenFlags returns the names of the flags on the command line, sorted.
-func givenFlags(cmd *cobra.Command) []string {
+// GivenFlags returns the names of the flags on the command line, sorted.
+func GivenFlags(cmd *cobra.Command) []string {
 	var names []string
 	cmd.Flags().Visit(func(flag *pflag.Flag) { names = append(names, flag.Name) })
 	return names

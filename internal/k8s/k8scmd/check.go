@@ -1,4 +1,4 @@
-package cli
+package k8scmd
 
 import (
 	"cmp"
@@ -31,23 +31,23 @@ import (
 	"storebench/internal/text/units"
 )
 
-// k8sCheckFlags are the flags of k8s check.
-type k8sCheckFlags struct {
-	jobFlags
+// CheckFlags are the flags of k8s check.
+type CheckFlags struct {
+	JobFlags
 	context    string // of the kubeconfig
 	kubeconfig string
 	wait       time.Duration
 	parallel   int
 	serverFlag int    // --servers before "--"; 0 if it was not given
 	dir        string // for the result files
-	history    historyFlags
+	history    command.HistoryFlags
 	out        command.Outputs
 
 	usesStateDir bool // dir is below runsDir
 }
 
-func newK8sCheck() *cobra.Command {
-	f := &k8sCheckFlags{}
+func newK8sCheck(newCheck func() Check) *cobra.Command {
+	f := &CheckFlags{JobFlags: JobFlags{NewCheck: newCheck}}
 	cmd := &cobra.Command{
 		Use:   "check [--storage-class CLASS[,CLASS...]|all] [-- FLAG...]",
 		Short: "Check and rank the storage classes of a cluster",
@@ -89,24 +89,25 @@ Guide: docs/ci.md#kubernetes-storage-classes`,
 		RunE: f.run,
 	}
 	cmd.SetFlagErrorFunc(jobFlagError)
-	f.addTo(cmd)
+	f.AddTo(cmd)
 	return cmd
 }
 
-func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
-	f.jobFlags.addTo(cmd)
+// AddTo adds the flags to cmd.
+func (f *CheckFlags) AddTo(cmd *cobra.Command) {
+	f.JobFlags.addTo(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("storage-class").Usage += ", or all"
 	flags.StringVar(&f.context, "context", "", "`NAME` of the kubeconfig context (default: the current one)")
 	flags.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: that of kubectl)")
 	command.AddFlagWithDefault(cmd, &f.wait, "wait", 5*time.Minute, command.ParseDuration,
 		"maximum `TIME` that a pod may wait for a node, its volume and the image")
-	command.AddFlag(cmd, &f.serverFlag, "servers", wholeNumber(1, workload.MaxServers),
+	command.AddFlag(cmd, &f.serverFlag, "servers", command.WholeNumber(1, workload.MaxServers),
 		"check `N` claims of each class together, one for each server of the cluster")
 	command.AddFlagWithDefault(cmd, &f.parallel, "parallel", 1, command.AnyWholeNumber,
 		"run up to `N` checks at once, one per --node; volumes on a shared backend slow each other down")
 	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
-	f.history.addTo(cmd)
+	f.history.AddTo(cmd)
 	f.out.AddTo(cmd, report.ComparisonFormats)
 	f.out.AddFailOn(cmd)
 	f.out.AddQuiet(cmd)
@@ -115,7 +116,7 @@ func (f *k8sCheckFlags) addTo(cmd *cobra.Command) {
 // abandonedJobTTL is how long Kubernetes keeps a finished job that storebench did not delete.
 const abandonedJobTTL = time.Hour
 
-func (f *k8sCheckFlags) run(cmd *cobra.Command, args []string) error {
+func (f *CheckFlags) run(cmd *cobra.Command, args []string) error {
 	if hasArgsBeforeDash(cmd, args) {
 		return cmderr.Usagef("unexpected argument %q: select storage classes with --storage-class, "+
 			"and put flags of storebench check after --", args[0])
@@ -133,7 +134,7 @@ func (f *k8sCheckFlags) run(cmd *cobra.Command, args []string) error {
 // listClasses prints the storage classes of the cluster. It returns a usage error if the other flags show
 // that a check was intended: an unset variable in a pipeline must not turn a gate into a listing that exits
 // 0.
-func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
+func (f *CheckFlags) listClasses(cmd *cobra.Command) error {
 	checkOnlyFlags := []string{
 		"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on", "history", "fail-on-regression",
 		"servers",
@@ -155,12 +156,12 @@ func (f *k8sCheckFlags) listClasses(cmd *cobra.Command) error {
 }
 
 // checkClasses runs the jobs for the requested storage classes, and reports their ranking.
-func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
+func (f *CheckFlags) checkClasses(cmd *cobra.Command) error {
 	ctx := cmd.Context()
-	if err := f.prepareJobOptions(cmd); err != nil {
+	if err := f.PrepareJobOptions(cmd); err != nil {
 		return err
 	}
-	history, err := f.history.load(ctx)
+	history, err := f.history.Load(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 	}
 	f.User, f.Group = client.AssignedIDs(ctx, f.Namespace)
 	typeNotes := f.findVolumeTypes(available)
-	jobs, err := f.jobs()
+	jobs, err := f.Jobs()
 	if err != nil {
 		return err
 	}
@@ -203,24 +204,24 @@ func (f *k8sCheckFlags) checkClasses(cmd *cobra.Command) error {
 }
 
 // save saves the run of a job in dir. If the user chose that directory, it also saves the run where report finds it.
-func (f *k8sCheckFlags) save(ctx context.Context, dir string, run *results.Check) (string, error) {
-	path, err := saveInDir(ctx, dir, run)
+func (f *CheckFlags) save(ctx context.Context, dir string, run *results.Check) (string, error) {
+	path, err := command.SaveInDir(ctx, dir, run)
 	if err == nil && !f.usesStateDir {
 		const announce = false
-		saveForReport(ctx, report.FileOf(run), announce)
+		command.SaveForReport(ctx, report.FileOf(run), announce)
 	}
 	return path, err
 }
 
-// prepareJobOptions validates the flags, and completes the options of the jobs and f.dir. It does not contact
+// PrepareJobOptions validates the flags, and completes the options of the jobs and f.dir. It does not contact
 // the cluster.
-func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
+func (f *CheckFlags) PrepareJobOptions(cmd *cobra.Command) error {
 	switch {
 	case f.parallel < 1:
 		return cmderr.Usagef("--parallel %d: expected at least 1", f.parallel)
 	case f.wait <= 0:
 		return cmderr.Usagef("--wait %v: expected a positive duration", f.wait)
-	case f.dir != "" && f.history.dir != "":
+	case f.dir != "" && f.history.Dir != "":
 		return cmderr.Usagef("--dir cannot be used with --history, which has the result files")
 	}
 	if err := f.load(cmd); err != nil {
@@ -231,19 +232,19 @@ func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 	if f.serverFlag > 0 { // it comes first, so that a different number after "--" shows
 		f.Args = append([]string{"--servers", strconv.Itoa(f.serverFlag)}, f.Args...)
 	}
-	if err := f.parseCheckArgs(cmd); err != nil {
+	if err := f.ParseCheckArgs(cmd); err != nil {
 		return err
 	}
-	f.Deadline = f.wait + f.checkTime
+	f.Deadline = f.wait + f.CheckTime
 	if err := f.prepareServers(); err != nil {
 		return err
 	}
 	if f.out.FailOn == command.FailOnWarn { // so that each pod's exit code agrees with that of this command
 		f.Args = append(f.Args, "--fail-on", command.FailOnWarn)
 	}
-	f.dir = cmp.Or(f.dir, f.history.dir)
+	f.dir = cmp.Or(f.dir, f.history.Dir)
 	if f.dir == "" {
-		parent, err := runsDir()
+		parent, err := command.RunsDir()
 		if err != nil {
 			return err
 		}
@@ -255,7 +256,7 @@ func (f *k8sCheckFlags) prepareJobOptions(cmd *cobra.Command) error {
 
 // resolveClasses validates f.Classes against the cluster, and expands "all" in it. It returns all storage
 // classes of the cluster, or none if the user may not list them.
-func (f *k8sCheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) ([]k8s.StorageClass, error) {
+func (f *CheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) ([]k8s.StorageClass, error) {
 	available, err := client.Classes(ctx)
 	switch {
 	case ctx.Err() != nil:
@@ -271,20 +272,20 @@ func (f *k8sCheckFlags) resolveClasses(ctx context.Context, client k8s.Kubectl) 
 }
 
 // runWithProgress runs the jobs, and displays each change of their state.
-func (f *k8sCheckFlags) runWithProgress(ctx context.Context, check *k8s.Check) {
-	progress := newProgress(os.Stderr, f.out.Quiet, "running "+units.Plural(len(check.Jobs), "job"))
+func (f *CheckFlags) runWithProgress(ctx context.Context, check *k8s.Check) {
+	progress := command.NewProgress(os.Stderr, f.out.Quiet, "running "+units.Plural(len(check.Jobs), "job"))
 	check.Progress = func(message string) {
 		if !f.out.Quiet {
-			progress.observe(runner.Progress{Note: message})
+			progress.Observe(runner.Progress{Note: message})
 		}
 	}
 	check.Run(ctx)
-	progress.end()
+	progress.End()
 }
 
 // report writes the ranking of a finished check. An interrupted check gets a report only if it has a result.
 // The error carries the exit code.
-func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
+func (f *CheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 	ctx := cmd.Context()
 	if ctx.Err() != nil && !check.HasResults() {
 		printRetainedVolumes(check)
@@ -304,7 +305,7 @@ func (f *k8sCheckFlags) report(cmd *cobra.Command, check *k8s.Check) error {
 			fmt.Fprintln(os.Stderr, "storebench:", escape.Terminal(command.ErrorText(err)))
 		}
 	}
-	if f.history.dir != "" { // a gate whose history does not grow would stop working unnoticed
+	if f.history.Dir != "" { // a gate whose history does not grow would stop working unnoticed
 		writeErr = errors.Join(writeErr, check.SaveErr())
 	}
 	if ctx.Err() != nil {
@@ -322,7 +323,7 @@ func printRetainedVolumes(check *k8s.Check) {
 }
 
 // kubectl returns a client with the user's connection flags.
-func (f *k8sCheckFlags) kubectl() k8s.Kubectl {
+func (f *CheckFlags) kubectl() k8s.Kubectl {
 	var client k8s.Kubectl
 	passOn := func(flag, value string) {
 		if value != "" {
@@ -350,7 +351,7 @@ func selectClasses(requested []string, available []k8s.StorageClass) ([]string, 
 	}
 	for _, name := range requested {
 		if !slices.Contains(names, name) {
-			hint := didYouMean(suggest.Nearest(name, names))
+			hint := command.DidYouMean(suggest.Nearest(name, names))
 			return nil, cmderr.Usagef("the cluster has no storage class %q%s; available: %s",
 				name, hint, page.JoinNames(names))
 		}

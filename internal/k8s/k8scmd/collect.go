@@ -1,14 +1,11 @@
-package cli
+package k8scmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -143,7 +140,7 @@ func (f *collectFlags) saveRuns(
 			errs = append(errs, result.Err)
 			continue
 		}
-		path, err := saveInDir(ctx, f.dir, result.Run)
+		path, err := command.SaveInDir(ctx, f.dir, result.Run)
 		if err != nil {
 			path = ""
 			errs = append(errs, err)
@@ -168,22 +165,4 @@ func missingJobs(sources []compare.SavedRun) (groups []compare.Group) {
 		})
 	}
 	return groups
-}
-
-// safeName matches the run IDs and labels that may become part of a file name. Both come from a pod's log,
-// which is untrusted.
-var safeName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]{0,127}$`)
-
-// saveInDir saves a run as dir/[CLASS-]ID.json.zst and returns that path.
-func saveInDir(ctx context.Context, dir string, check *results.Check) (string, error) {
-	run := check.Recording()
-	if !safeName.MatchString(run.ID) {
-		return "", fmt.Errorf("run ID %q is not a safe file name: the run was modified", run.ID)
-	}
-	name := run.ID
-	if class := cmp.Or(run.Labels["storage-class"], run.Labels["class"]); safeName.MatchString(class) {
-		name = class + "-" + name
-	}
-	path := filepath.Join(dir, name+".json.zst")
-	return path, command.SaveRun(ctx, path, report.FileOf(check))
 }

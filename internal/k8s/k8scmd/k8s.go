@@ -1,4 +1,5 @@
-package cli
+// Package k8scmd is the command k8s, with check, manifests and collect.
+package k8scmd
 
 import (
 	"context"
@@ -23,8 +24,20 @@ import (
 	"storebench/internal/text/cmderr"
 )
 
-func newK8s() *cobra.Command {
-	return command.NewParent("k8s", "Check Kubernetes storage classes", newK8sCheck(), newManifests(), newCollect())
+// Check is the command check, which the pods run. A value serves one command line.
+type Check interface {
+	// Command returns the command, whose flags are bound to the value.
+	Command() *cobra.Command
+	// Labels returns the values of --label.
+	Labels() map[string]string
+	// Request returns the request of the parsed command for a directory, and RequestTogether that for several volumes.
+	Request(cmd *cobra.Command, profile *profiles.Profile, dir string) (engine.Request, error)
+	RequestTogether(cmd *cobra.Command, profile *profiles.Profile, volumes []runner.Location) (engine.Request, error)
+}
+
+// New returns the command k8s.
+func New(newCheck func() Check) *cobra.Command {
+	return command.NewParent("k8s", "Check Kubernetes storage classes", newK8sCheck(newCheck), newManifests(newCheck), newCollect())
 }
 
 // manifestTTL is how long Kubernetes keeps a finished job, and with it the log that holds the result.
@@ -35,10 +48,10 @@ const manifestTTL = 24 * time.Hour
 const volumeWaitMargin = 5 * time.Minute
 
 // manifestsFlags are the flags of k8s manifests.
-type manifestsFlags struct{ jobFlags }
+type manifestsFlags struct{ JobFlags }
 
-func newManifests() *cobra.Command {
-	f := &manifestsFlags{}
+func newManifests(newCheck func() Check) *cobra.Command {
+	f := &manifestsFlags{JobFlags{NewCheck: newCheck}}
 	cmd := &cobra.Command{
 		Use:   "manifests --storage-class CLASS[,CLASS...] --image IMAGE [-- FLAG...]",
 		Short: "Print a job per storage class",
@@ -79,18 +92,18 @@ func (f *manifestsFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.load(cmd); err != nil {
 		return err
 	}
-	if err := f.parseCheckArgs(cmd, "fail-on", "precondition"); err != nil {
+	if err := f.ParseCheckArgs(cmd, "fail-on", "precondition"); err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("deadline") {
-		f.Deadline = max(f.Deadline, f.checkTime+volumeWaitMargin)
+		f.Deadline = max(f.Deadline, f.CheckTime+volumeWaitMargin)
 	}
 	if servers := f.servers(); servers > 1 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: each job checks one claim, with the load of the busiest of %d servers. "+
 			"To test whether their volumes share a limit, use storebench k8s check --servers %[1]d\n", servers)
 	}
-	printLines(cmd, "note: ", f.findVolumeTypes(nil))
-	jobs, err := f.jobs()
+	command.PrintLines(cmd, "note: ", f.findVolumeTypes(nil))
+	jobs, err := f.Jobs()
 	if err != nil {
 		return err
 	}
@@ -103,35 +116,36 @@ func hasArgsBeforeDash(cmd *cobra.Command, args []string) bool {
 	return len(args) > 0 && cmd.ArgsLenAtDash() != 0
 }
 
-// jobFlagError is flagError for the commands that build jobs. For a flag of the check that the pods run, the
+// jobFlagError is FlagError for the commands that build jobs. For a flag of the check that the pods run, the
 // error tells the user to put it after "--".
 func jobFlagError(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
-		if slices.Contains(podFlags, name) {
+		if slices.Contains(PodFlags, name) {
 			return cmderr.Usagef("--%s is a flag of storebench check: put it at the end, after --", name)
 		}
 	}
-	return flagError(cmd, err)
+	return command.FlagError(cmd, err)
 }
 
 // allClasses is the value of --storage-class that selects every class of the cluster.
 const allClasses = "all"
 
-// jobFlags are the flags that k8s check and k8s manifests share.
-type jobFlags struct {
+// JobFlags are the flags that k8s check and k8s manifests share.
+type JobFlags struct {
 	manifest.Options
 	overrides string // a path, or an inline object
+	NewCheck  func() Check
 
 	// parseCheckArgs sets these.
 	check     *engine.Prepared // the check that each pod runs
-	checkTime time.Duration    // max duration of that check, including the startup of its container
+	CheckTime time.Duration    // max duration of that check, including the startup of its container
 }
 
 // imageEnv is the environment variable with the default of --image.
 const imageEnv = "STOREBENCH_IMAGE"
 
-func (f *jobFlags) addTo(cmd *cobra.Command) {
+func (f *JobFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringSliceVar(&f.Classes, "storage-class", nil, "`LIST` of storage classes to check")
 	flags.StringVar(&f.Image, "image", os.Getenv(imageEnv),
@@ -142,13 +156,13 @@ func (f *jobFlags) addTo(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.Nodes, "node", nil, "check each class on each node in this `LIST`")
 	flags.StringSliceVar(&f.Zones, "zone", nil, "check each class in each zone in this `LIST`")
 	flags.StringVar(&f.Profile, "profile", profiles.Default, "`NAME` of a built-in profile, or a profile file")
-	command.AddFlag(cmd, &f.overrides, "overrides", nonEmpty,
+	command.AddFlag(cmd, &f.overrides, "overrides", command.NonEmpty,
 		"merge a partial Pod into each pod: a YAML or JSON `FILE`, or inline {...}; "+
 			"the container is named "+manifest.Container)
 }
 
 // load validates the flags and reads the overrides.
-func (f *jobFlags) load(cmd *cobra.Command) (err error) {
+func (f *JobFlags) load(cmd *cobra.Command) (err error) {
 	emptyNodes := cmd.Flags().Changed("node") && len(f.Nodes) == 0
 	emptyZones := cmd.Flags().Changed("zone") && len(f.Zones) == 0
 	switch {
@@ -186,36 +200,39 @@ func readOverrides(ctx context.Context, value string) ([]byte, error) {
 	return data, nil
 }
 
-// podFlags are the flags of check that a job accepts. Any other may name a file or a server outside the pod,
+// PodFlags are the flags of check that a job accepts. Any other may name a file or a server outside the pod,
 // or hold a credential, which must not get into a manifest.
-var podFlags = append(groupFlagNames(),
+var PodFlags = []string{
+	"kind", "stream-config", "consumer-config", "rate", "get-rate", "size", "streams", "consumers", "fanout", "replicas", "stored",
+	"keys", "erase-rate", "atomic-batch", "compression",
 	"servers", "server-version", "sync", "cipher", "io-semaphore", "probe", "skip", "concurrency", "duration",
 	"threshold", "fail-fast", "memory-limit", "gomemlimit", "min-free", "label", "quiet", "verbose", "volume-type", "volume-size",
-	"instance-type")
+	"instance-type",
+}
 
-// jobStartupMargin is the time that a job gets for container startup and preflight, on top of the
+// JobStartupMargin is the time that a job gets for container startup and preflight, on top of the
 // check's maximum duration.
-const jobStartupMargin = 30 * time.Second
+const JobStartupMargin = 30 * time.Second
 
-// parseCheckArgs validates the flags after "--" by preparing the check that each pod will run. It sets
-// f.check, f.checkTime, f.Memory and f.ProfileText. It accepts podFlags and the flags in alsoAccepted.
-func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string) error {
-	var flags checkFlags
-	cmd := flags.command()
+// ParseCheckArgs validates the flags after "--" by preparing the check that each pod will run. It sets
+// f.check, f.checkTime, f.Memory and f.ProfileText. It accepts PodFlags and the flags in alsoAccepted.
+func (f *JobFlags) ParseCheckArgs(parent *cobra.Command, alsoAccepted ...string) error {
+	check := f.NewCheck()
+	cmd := check.Command()
 	cmd.SetContext(parent.Context())
 	if err := cmd.ParseFlags(f.Args); err != nil {
-		return cmderr.Usagef("after --: %w", flagError(cmd, err))
+		return cmderr.Usagef("after --: %w", command.FlagError(cmd, err))
 	}
 	if cmd.Flags().NArg() > 0 {
 		// The message omits the argument, which may be a URL with a password.
 		return cmderr.Usagef("after --: unexpected argument; the pod checks its own volume")
 	}
-	for _, name := range givenFlags(cmd) {
-		if !slices.Contains(podFlags, name) && !slices.Contains(alsoAccepted, name) {
+	for _, name := range command.GivenFlags(cmd) {
+		if !slices.Contains(PodFlags, name) && !slices.Contains(alsoAccepted, name) {
 			return unsupportedFlagError(parent, name)
 		}
 	}
-	for key := range flags.labels {
+	for key := range check.Labels() {
 		if f.setsLabel(key) {
 			return cmderr.Usagef("after --: the label %q is set by storebench", key)
 		}
@@ -225,9 +242,7 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	if err != nil {
 		return fmt.Errorf("--profile: %w", err)
 	}
-	flags.loadedProfile = profile
-	const forCluster = false // a pod checks its own volume
-	req, err := flags.checkRequest(cmd, []string{manifest.DataDir}, forCluster)
+	req, err := check.Request(cmd, profile, manifest.DataDir)
 	if err != nil {
 		return cmderr.AsUsage(err)
 	}
@@ -240,15 +255,15 @@ func (f *jobFlags) parseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 			"pass that of your servers after --, as in --memory-limit 8GiB")
 	}
 	f.Memory = runner.MemoryNeed(f.check.Steps)
-	f.checkTime = f.check.Runner.TimeLimit + jobStartupMargin
+	f.CheckTime = f.check.Runner.TimeLimit + JobStartupMargin
 	return nil
 }
 
 // servers returns the number of servers that the workload states, or 0. Call parseCheckArgs first.
-func (f *jobFlags) servers() int { return f.check.Run.Workload.Whole().Servers }
+func (f *JobFlags) servers() int { return f.check.Run.Workload.Whole().Servers }
 
 // setsLabel reports whether the jobs give their runs a label with this key.
-func (f *jobFlags) setsLabel(key string) bool {
+func (f *JobFlags) setsLabel(key string) bool {
 	switch key {
 	case "storage-class", manifest.JobsLabel:
 		return true
@@ -263,8 +278,8 @@ func (f *jobFlags) setsLabel(key string) bool {
 // readProfile loads the profile. For a profile file, it also sets f.ProfileText, which the jobs pass to their
 // pods. That text is encoded anew to drop the file's comments: they may hold secrets, and other users of the
 // cluster can read a job.
-func (f *jobFlags) readProfile(cmd *cobra.Command) (*profiles.Profile, error) {
-	p, err := loadProfile(cmd, f.Profile)
+func (f *JobFlags) readProfile(cmd *cobra.Command) (*profiles.Profile, error) {
+	p, err := command.LoadProfile(cmd, f.Profile)
 	isBuiltIn := slices.Contains(profiles.Names(), f.Profile)
 	if err != nil || isBuiltIn {
 		return p, err
@@ -290,7 +305,7 @@ func unsupportedFlagError(parent *cobra.Command, name string) error {
 
 // findVolumeTypes sets f.VolumeTypes, unless the user gave a type, and returns a note on each. classes are those of the
 // cluster, if they could be listed.
-func (f *jobFlags) findVolumeTypes(classes []k8s.StorageClass) (notes []string) {
+func (f *JobFlags) findVolumeTypes(classes []k8s.StorageClass) (notes []string) {
 	if f.check.Run.VolumeType != nil {
 		return nil
 	}
@@ -304,10 +319,10 @@ func (f *jobFlags) findVolumeTypes(classes []k8s.StorageClass) (notes []string) 
 	return notes
 }
 
-// jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
-func (f *jobFlags) jobs() ([]manifest.Job, error) {
+// Jobs builds the jobs, and returns a usage error unless the check fits their claims and pods.
+func (f *JobFlags) Jobs() ([]manifest.Job, error) {
 	for _, class := range f.Classes {
-		if err := checkSameVendor(f.VolumeTypes[class], f.check.Run.GivenInstanceType); err != nil {
+		if err := command.CheckSameVendor(f.VolumeTypes[class], f.check.Run.GivenInstanceType); err != nil {
 			return nil, cmderr.Usagef("storage class %s: %w", class, err)
 		}
 	}
