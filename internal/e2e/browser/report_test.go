@@ -118,7 +118,7 @@ func TestBrowserFindsDefects(t *testing.T) {
 		{check, "</style>", "table { min-width: 500px; }</style>", "overflow: Latency"},
 		{check, "size: yAxisWidth(chart)", "size: 30", "clipped label: 10 ms"},
 		{check, `? "clock" : null`, "? null : null", "cursor: "},
-		{check, "<main>", `<main style="margin-top: 100vh">`, "answer: "},
+		{check, "<main ", `<main style="margin-top: 100vh" `, "answer: "},
 		{check, "prefers-color-scheme: dark", "width: 0", "color: wrong scheme"},
 		{check, "</style>", "h1 { color: #222222; }</style>", "color: low contrast of H1"},
 		{check, "</style>", ".histogram { display: none; }</style>", "histogram: the page shows 0"},

@@ -121,7 +121,7 @@ func TestAlertsNameTheCause(t *testing.T) {
 		})}),
 		newRuleTest("no memory", seriesOf(t, starvedBench), fired{"StorebenchInconclusive": alertOfCheck("is inconclusive because of", labels{
 			"command": "bench", "check": "out-of-memory", "outcome": "inconclusive", "severity": "warning",
-			"problem": "The benchmark ran out of memory.",
+			"problem": "This machine ran out of memory during the run.",
 		})}),
 		newRuleTest("a regression", seriesOf(t, regressed), fired{"StorebenchRegressed": {{
 			labels{"command": "check", "volume": "/data", "metric": "write_throughput", "severity": "critical"},
