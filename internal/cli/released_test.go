@@ -86,10 +86,10 @@ func lostValues(path string, want, got any) (lost []string) {
 func TestReleasedFilesKeepTheirExitCodes(t *testing.T) {
 	t.Parallel()
 	for name, want := range releasedExitCodes {
-		for _, format := range []string{"text", "summary", "html"} {
-			if out, err := executeRoot(t, "report", released(name+".json.zst"), "-o", format); command.ExitCode(err) != want || out == "" {
-				t.Errorf("%s as %s: %v, want a report and exit code %d", name, format, err, want)
-			}
+		summary, page := filepath.Join(t.TempDir(), "summary"), filepath.Join(t.TempDir(), "page.html")
+		text, err := executeRoot(t, "report", released(name+".json.zst"), "-o", "summary="+summary, "-o", page)
+		if command.ExitCode(err) != want || text == "" || fileText(t, summary) == "" || fileText(t, page) == "" {
+			t.Errorf("%s: %v, want three reports and exit code %d", name, err, want)
 		}
 	}
 }

@@ -89,14 +89,8 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 			addSituationRow(&p, r.OutcomeOf(row.Finding), 0, remark, prose.FindingTitle(row.Finding), needs, has, "")
 		}
 	}
-	isModeled := func(s capacity.Situation) bool {
-		return s.Kind == capacity.WritebackBurst || s.Kind == capacity.Replacement
-	}
-	if slices.ContainsFunc(r.Situations.Rows, isModeled) {
-		p.Footnote = "Each wait is the worst case."
-	}
 	if blamed := r.Situations.Of(r.LeadingFinding()); blamed != nil && blamed.Kind != capacity.ServerMemory && blamed.Finding.IsFault() {
-		p.Footnote = prose.Sentences(p.Footnote, "Unlike the Fix, the needs have no margin")
+		p.Footnote = "Unlike the Fix, the needs have no margin"
 	}
 	p.Footnote = prose.Sentences(p.Footnote, r.describeRestartTimes(problems))
 	return p
@@ -172,7 +166,7 @@ func (r Builder) remarkOn(s capacity.Situation) string {
 	case !s.Kind.IsSteady() && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value:
 		return "may wait " + prose.FormatMetric(f.Metric(), f.Bound, units.Seconds)
 	case !s.Kind.IsSteady():
-		return "acks wait " + prose.FormatMetric(f.Metric(), *f.Value, units.Seconds)
+		return "acks wait ≤ " + prose.FormatMetric(f.Metric(), *f.Value, units.Seconds)
 	case f.Reason == evaluate.RateUncertain:
 		return "may be " + prose.FormatUtilization(f.Bound)
 	case f.IsFault() && f.Threshold.Passes(s.Used()): // only the total does
@@ -197,11 +191,12 @@ func remarkOnMemory(s capacity.Situation) string {
 }
 
 // describeRestartTimes returns how long a start and a replacement take, except for the times among the problems.
+// It returns "" unless the size of the store is known.
 func (r Builder) describeRestartTimes(problems []ProblemRow) string {
 	isProblem := func(m metrics.Metric) bool {
 		return slices.ContainsFunc(problems, func(row ProblemRow) bool { return row.Metric() == m })
 	}
-	if r.recovery == nil || r.Verdict.Status > results.Warn {
+	if r.recovery == nil || r.recovery.AfterCrash == 0 || r.Verdict.Status > results.Warn {
 		return ""
 	}
 	var times []string
