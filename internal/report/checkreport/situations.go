@@ -166,7 +166,7 @@ func (r Builder) remarkOn(s capacity.Situation) string {
 	case !s.Kind.IsSteady() && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value:
 		return "may wait " + prose.FormatMetric(f.Metric(), f.Bound, units.Seconds)
 	case !s.Kind.IsSteady():
-		return "acks wait ≤ " + prose.FormatMetric(f.Metric(), *f.Value, units.Seconds)
+		return "acks ≤ " + prose.FormatMetric(f.Metric(), *f.Value, units.Seconds)
 	case f.Reason == evaluate.RateUncertain:
 		return "may be " + prose.FormatUtilization(f.Bound)
 	case f.IsFault() && f.Threshold.Passes(s.Used()): // only the total does
@@ -185,7 +185,7 @@ func remarkOnMemory(s capacity.Situation) string {
 	case s.Finding != nil && s.Finding.Reason == evaluate.LacksGoMemLimit:
 		return "without GOMEMLIMIT"
 	case s.Run.Workload.Replicated() && !s.Run.Workload.SizeKnown():
-		return "if streams are big"
+		return "for big streams"
 	}
 	return "with GOMEMLIMIT"
 }
