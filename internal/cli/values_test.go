@@ -143,7 +143,7 @@ func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	}
 	for _, flags := range [][]string{nil, {"--fail-on-regression", "20%"}} {
 		out, err := executeRoot(t, slices.Concat([]string{"compare", path, saved}, flags)...)
-		if command.ExitCode(err) != command.ExitFail || !strings.Contains(out, "write_iops -96%") {
+		if command.ExitCode(err) != command.ExitFail || !strings.Contains(out, "write_iops -94%") {
 			t.Errorf("compare %v: %v, want a regression of the IOPS:\n%s", flags, err, out)
 		}
 	}

@@ -337,12 +337,12 @@ func TestJSONOfGateWithoutBaseline(t *testing.T) {
 	}
 }
 
-// The CPUs limited the IOPS of the sample, so the part that its workload uses is an upper bound.
+// The CPUs limited the throughput of the sample, so the part that its workload uses is an upper bound.
 func TestJSONOfUpperBound(t *testing.T) {
 	summary := summaryValues(t, savedreport.Of(sampleFile(t, "check")))
 	var threshold string
 	for path, value := range summary {
-		if value == "iops_share" && strings.HasPrefix(path, ".thresholds.") {
+		if value == "throughput_share" && strings.HasPrefix(path, ".thresholds.") {
 			threshold = strings.TrimSuffix(path, "id")
 		}
 	}
