@@ -68,7 +68,7 @@ validate:
 # Takes the screenshots of the HTML samples. Chromium's sandbox does not run as root.
 SCREENSHOT = chromium --headless --no-sandbox --hide-scrollbars
 pictures:
-	$(SCREENSHOT) --window-size=1100,1190 --screenshot=docs/samples/check.png docs/samples/check.html
+	$(SCREENSHOT) --window-size=1100,1138 --screenshot=docs/samples/check.png docs/samples/check.html
 	$(SCREENSHOT) --window-size=1100,1250 --screenshot=docs/samples/capacity.png docs/samples/capacity.html
 
 # Builds the release archives into dist/ without publishing them.
