@@ -107,6 +107,11 @@ func checkOneValuePerQuantity(t *testing.T, r checkreport.Builder, rendered repo
 			t.Errorf("a row passed although it needs more than it has:\n%s", output(t, rendered, "text"))
 		}
 	}
+	for _, f := range r.Verdict.With(evaluate.Warned) {
+		if row := r.Situations.Of(f); row != nil && r.Verdict.Status == results.Fail && !row.Finding.IsFault() {
+			t.Errorf("the answer says that %s is exceeded, but its row does not:\n%s", f.ID(), output(t, rendered, "text"))
+		}
+	}
 	if len(prose.Unique(iops)) > 1 {
 		t.Errorf("the volume has %v IOPS:\n%s", iops, output(t, rendered, "text"))
 	}

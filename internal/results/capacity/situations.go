@@ -171,6 +171,7 @@ func (s Situation) withoutContradiction() Situation {
 
 // situationsOn returns a kind of situation on each volume that has data on it.
 func situationsOn(volumes []evaluate.Judged, kind SituationKind) (rows []Situation) {
+	hasFailed := slices.ContainsFunc(volumes, func(v evaluate.Judged) bool { return v.Verdict.Status == results.Fail })
 	for _, v := range volumes {
 		if v.Run.ChecksCluster() || !v.Run.Host.Qualifies() {
 			continue
@@ -179,6 +180,10 @@ func situationsOn(volumes []evaluate.Judged, kind SituationKind) (rows []Situati
 		findings := slices.DeleteFunc(slices.Clone(v.Verdict.Findings), func(f evaluate.Finding) bool {
 			return !kind.Judges(f) || f.Value == nil
 		})
+		// A run that has failed does not go on to decide whether a warning is a failure too.
+		if hasFailed && slices.ContainsFunc(findings, evaluate.Finding.IsFault) {
+			findings = slices.DeleteFunc(findings, func(f evaluate.Finding) bool { return !f.IsFault() })
+		}
 		if len(findings) > 0 {
 			s.Finding = new(slices.MinFunc(findings, evaluate.BySeverity))
 		}
