@@ -8,8 +8,9 @@ import (
 	"storebench/internal/text/escape"
 )
 
-// secretFlags are the flags whose value is a secret. A user without a password is a token.
-var secretFlags = []string{"--user", "--password", "--token"}
+// secretFlags are the flags whose value may hold a secret. A user without a password is a token, and inline
+// overrides may set the environment of a pod.
+var secretFlags = []string{"--user", "--password", "--token", "--overrides"}
 
 // CommandLine returns the command with some arguments for a result file or a report, without any secret.
 func CommandLine(args []string) string {

@@ -12,8 +12,10 @@ func TestCommandLineHasNoSecret(t *testing.T) {
 		"check /data --workload-from=https://bob:s3cret@a:8222/jsz?key=s3cret", "check /data --workload-from bob:s3cret@a:8222",
 		"check /data --workload-from https://a/s.json?sig=s3cret", "check nats://a --password --token --token s3cret",
 		"check /data --workload-from https://a/jsz?user=a@b.c&token=s3cret", "check nats://bob:s3cret?x@a",
+		"k8s check --servers 3 --overrides {spec:{containers:[{env:[{value:s3cret}]}]}}", "k8s check --overrides={value:s3cret}",
 	} {
-		if got := CommandLine(strings.Fields(args)); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench check ") {
+		words := strings.Fields(args)
+		if got := CommandLine(words); strings.Contains(got, "s3cret") || !strings.HasPrefix(got, "storebench "+words[0]+" ") {
 			t.Errorf("%s is recorded as %s", args, got)
 		}
 	}
