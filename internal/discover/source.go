@@ -93,8 +93,10 @@ func (src WorkloadSource) Name() string {
 		return server.Name
 	case kindOf(location) == monitoringPort, kindOf(location) == clientURL:
 		return "the cluster"
+	case exists(location):
+		return location
 	}
-	return location
+	return cmderr.WithoutCredentials(location)
 }
 
 // reporter receives progress messages, like fmt.Printf.

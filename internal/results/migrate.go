@@ -11,6 +11,7 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
 )
 
@@ -29,7 +30,10 @@ func (f File) migrate() error {
 	if f.Bench != nil && f.Rules == 0 {
 		migrateBench(f.Bench)
 	}
+	// Earlier versions missed some secrets when they recorded the command.
+	f.Recording().Command = cmderr.WithoutSecrets(f.Recording().Command)
 	for _, run := range f.Runs() {
+		run.Command = cmderr.WithoutSecrets(run.Command)
 		migrateCatchup(run)
 	}
 	if f.mayOmitThresholds() {
