@@ -100,6 +100,7 @@ func (f *reportFlags) report(cmd *cobra.Command, file results.File) error {
 	if err := f.out.Prepare(ctx); err != nil {
 		return err
 	}
+	command.RecordEvaluation(cmd, file.Recording())
 	return f.out.Conclude(cmd, savedreport.Of(file))
 }
 

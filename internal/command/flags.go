@@ -14,6 +14,7 @@ import (
 // name an input file; see Outputs.possibleInputs.
 type ParsedValue struct {
 	text  string
+	all   []string // each text of a repeated flag
 	Parse func(text string) error
 }
 
@@ -22,6 +23,7 @@ func (v *ParsedValue) Type() string   { return "value" }
 
 func (v *ParsedValue) Set(text string) error {
 	v.text = strings.TrimSpace(text)
+	v.all = append(v.all, v.text)
 	return v.Parse(v.text)
 }
 

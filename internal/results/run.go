@@ -23,7 +23,8 @@ type Recording struct {
 	Started time.Time         `json:"started"`
 	Ended   time.Time         `json:"ended"`
 	Labels  map[string]string `json:"labels,omitempty"` // set by the user
-	// Command is the command line of the run, as a shell would take it, without any secret.
+	// Command is the command line of the run, as a shell would take it, without any secret. Each report that
+	// has changed the evaluation adds a line.
 	Command string        `json:"command,omitempty"`
 	Tool    Tool          `json:"tool"`
 	Host    system.Host   `json:"host"`

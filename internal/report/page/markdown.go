@@ -27,7 +27,7 @@ func (p Page) writeMarkdown(w io.Writer, o Options) error {
 		fmt.Fprintf(&out, "\n%s\n", escapeMarkdown(paragraph))
 	}
 	if p.Command != "" {
-		writeCodeBlock(&out, []string{escape.Terminal(p.Command)})
+		writeCodeBlock(&out, Part{Code: p.Command}.codeLines())
 	}
 	if p.Stamp != "" {
 		fmt.Fprintf(&out, "\n%s\n", escape.Markdown(p.Stamp))
