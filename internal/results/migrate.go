@@ -126,3 +126,26 @@ func migrateBaseline(run *Run) error {
 	}
 	return nil
 }
+
+// defaultDurations are the durations that the built-in profiles have had in any release.
+var defaultDurations = map[string][]string{
+	"raft":                  {"1m17s", "1m13s", "1m6s"},
+	"quick":                 {"29s", "34s"},
+	"incident-slow-storage": {"1m20s", "1m16s", "1m9s"},
+	"incident-catchup":      {"6m", "22m"},
+	"soak":                  {"1h"},
+}
+
+// DurationSetting describes the duration that the user chose. It is the same for the defaults of all releases.
+func (p Profile) DurationSetting() string {
+	candidates := []string{p.Name}
+	if defaultDurations[p.Name] == nil { // a user's profile usually inherits its duration from one of these
+		candidates = []string{"raft", "quick"}
+	}
+	for _, name := range candidates {
+		if slices.Contains(defaultDurations[name], p.Duration.String()) {
+			return "the default of " + name
+		}
+	}
+	return p.Duration.String()
+}

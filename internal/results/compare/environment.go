@@ -71,7 +71,7 @@ var fixedSettings = []struct {
 	{toolSetting, OfVolume, func(r *results.Run) any { return r.Tool.Version }},
 	{"profile", OfTest, func(r *results.Run) any { return r.Profile.Name }},
 	{"profile version", OfTest, func(r *results.Run) any { return r.Profile.Version }},
-	{"--duration", OfTest, func(r *results.Run) any { return r.Profile.Duration }},
+	{"--duration", OfTest, func(r *results.Run) any { return r.Profile.DurationSetting() }},
 	{"--concurrency", OfTest, func(r *results.Run) any { return r.Concurrency }},
 	{"thresholds", OfTest, customThresholds},
 	{"--skip", OfTest, func(r *results.Run) any { return strings.Join(r.SkippedSteps(), ",") }},
