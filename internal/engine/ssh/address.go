@@ -96,12 +96,14 @@ func (a Address) String() string {
 // args returns the arguments with which ssh starts sh at the address.
 func (a Address) args() []string {
 	args := []string{
-		"-T", "-x",
+		"-T",
+		// The host gets neither the user's agent, display nor Kerberos ticket.
+		"-a", "-x", "-k",
 		"-o", "BatchMode=yes", // several connections cannot ask for a password at once
 		"-o", "LogLevel=INFO", // lower levels omit why a connection has ended
 		// These settings are meant for the user's interactive sessions.
 		"-o", "RemoteCommand=none",
-		"-o", "ClearAllForwardings=yes",
+		"-o", "ClearAllForwardings=yes", // ports, sockets and tunnel devices
 		"-o", "PermitLocalCommand=no",
 		// A connection may use an existing master. If it became one, its end would also end the others.
 		"-o", "ControlMaster=no",

@@ -1,6 +1,10 @@
 package ssh
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,5 +58,34 @@ func TestArgsHaveSeparateParts(t *testing.T) {
 	want := []string{"-l", "me@example.com", "-p", "2222", "::1", "sh"}
 	if !slices.Equal(args[len(args)-len(want):], want) {
 		t.Errorf("got %q", args)
+	}
+}
+
+// With -G, ssh prints the settings that it would use, and connects nowhere.
+func TestNothingIsForwarded(t *testing.T) {
+	if _, err := exec.LookPath("ssh"); err != nil {
+		t.Skip(err)
+	}
+	const config = `ForwardAgent yes
+ForwardX11 yes
+IgnoreUnknown GSSAPIDelegateCredentials
+GSSAPIDelegateCredentials yes
+Tunnel yes
+LocalForward 1234 localhost:1
+RemoteForward 1234 localhost:1
+DynamicForward 1235
+`
+	path := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	args := append([]string{"-G", "-F", path}, Address{Host: "localhost"}.args()...)
+	settings, err := exec.CommandContext(t.Context(), "ssh", args...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	forwarding := regexp.MustCompile(`(?m)^((forwardagent|forwardx11|gssapidelegatecredentials) yes|tunnel [^f]|(local|remote|dynamic)forward ).*`)
+	if found := forwarding.FindAllString(string(settings), -1); found != nil {
+		t.Errorf("ssh would use %q", found)
 	}
 }
