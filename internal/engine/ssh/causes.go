@@ -46,8 +46,11 @@ var (
 	proxyEnded = regexp.MustCompile(`closed by UNKNOWN port 65535`)
 	// forwardingFailed matches a jump host's report that it cannot reach the host.
 	forwardingFailed = regexp.MustCompile(`open failed: `)
-	// chatter matches what ssh prints although nothing is wrong.
-	chatter = regexp.MustCompile(`^Warning: Permanently added`)
+	// chatter matches what ssh prints although nothing is wrong. The stars start its warning about a key exchange that
+	// is not post-quantum.
+	chatter = regexp.MustCompile(`^(Warning: Permanently added|\*\* )`)
+	// notFromSSH matches the lines of a banner, a proxy or the host. ssh ends its own messages with a carriage return.
+	notFromSSH = regexp.MustCompile(`(?m)^.*[^\r\n]$`)
 )
 
 // endedError means that the connection ended before the shell had answered.
@@ -62,9 +65,11 @@ func (e *endedError) Error() string { return "the connection ended: " + e.reason
 func (e *endedError) reason() string {
 	exit := fmt.Sprintf("exit code %d", e.exitCode)
 	if e.exitCode == exitOfSSH {
-		return cmp.Or(lastLines(e.stderr), exit)
+		return cmp.Or(lastLinesOfSSH(e.stderr), lastLines(e.stderr), exit)
 	}
-	return cmp.Or(lastLines(e.stdout+"\n"+e.stderr), exit)
+	// Either stream may have the reason, while the other has only a banner or the output of a login script.
+	both := lastLines(e.stdout) + "; " + lastLines(e.stderr)
+	return cmp.Or(strings.Trim(both, "; "), exit)
 }
 
 // explainLogin returns why a connection ended before sh had started.
@@ -85,12 +90,17 @@ func explainLogin(e *endedError) error {
 	if !closed.MatchString(e.stderr) {
 		return fmt.Errorf("ssh failed: %s", e.reason())
 	}
-	// A proxy or the host may have said why, and another attempt would then fail in the same way.
-	other := lastLines(closed.ReplaceAllString(e.stderr, ""))
-	if other != "" {
-		return fmt.Errorf("the connection was closed before the login, after: %s", other)
+	rest := closed.ReplaceAllString(e.stderr, "")
+	fromSSH := lastLinesOfSSH(rest)
+	other := cmp.Or(fromSSH, lastLines(rest))
+	switch {
+	case other == "":
+		return errDropped
+	case fromSSH == "" && proxyEnded.MatchString(e.stderr): // the text may be no more than the banner of a jump host
+		return fmt.Errorf("%w; the last output was: %s", errDropped, other)
 	}
-	return errDropped
+	// ssh or the host has said why, and another attempt would fail in the same way.
+	return fmt.Errorf("the connection was closed before the login, after: %s", other)
 }
 
 // needsPassword matches the messages of sudo and sudo-rs. sudo also asks for a password if it has no rule for a command.
@@ -103,6 +113,9 @@ func explainSudo(user string, trial Result) error {
 	}
 	return fmt.Errorf("sudo cannot run commands as %s: %s", user, trial.Reason())
 }
+
+// lastLinesOfSSH is lastLines for only the messages of ssh itself.
+func lastLinesOfSSH(stderr string) string { return lastLines(notFromSSH.ReplaceAllString(stderr, "")) }
 
 // lastLines returns the last lines of text that say something, as one line.
 func lastLines(text string) string {

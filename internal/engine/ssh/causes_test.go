@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -26,7 +27,7 @@ func TestExplainLogin(t *testing.T) {
 
 		"kex_exchange_identification: read: Connection reset by peer\r\nConnection reset by ::1 port 22\r\n": "the connection was closed before the login: sshd may",
 		added + proxyEnd:                    "the connection was closed before the login: sshd may",
-		"sh: 1: nc: not found\n" + proxyEnd: "the connection was closed before the login, after: sh: 1: nc: not found",
+		"sh: 1: nc: not found\n" + proxyEnd: errDropped.Error() + "; the last output was: sh: 1: nc: not found",
 		"config line 3: Bad option: x\r\n":  "ssh failed: config line 3: Bad option: x",
 		"":                                  "ssh failed: exit code 255",
 	} {
@@ -42,5 +43,35 @@ func TestExplainLoginOfAShellThatExits(t *testing.T) {
 	got := explainLogin(&endedError{stderr: "vpn: Connection refused\n", exitCode: 1}).Error()
 	if want := "ssh did not start sh: vpn: Connection refused"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestBannersDoNotHideTheReason(t *testing.T) {
+	const (
+		banner      = "Authorized use only.\nAll activity is logged.\n"
+		postQuantum = "** WARNING: connection is not using a post-quantum key exchange algorithm.\r\n" +
+			"** This session may be vulnerable to \"store now, decrypt later\" attacks.\r\n" +
+			"** The server may need to be upgraded. See https://openssh.com/pq.html\r\n"
+		forced   = `Please login as the user "ubuntu".`
+		proxyEnd = "Connection closed by UNKNOWN port 65535\r\n"
+	)
+	for _, tt := range []struct {
+		ended   endedError
+		want    string
+		retried bool
+	}{
+		{endedError{forced + "\n", banner, 142}, "ssh did not start sh: " + forced, false},
+		{endedError{forced + "\n", postQuantum, 142}, "ssh did not start sh: " + forced, false},
+		{endedError{banner, postQuantum + banner + "sh: not found\n", 127}, "sh: not found", false},
+		{endedError{"", postQuantum, 1}, "ssh did not start sh: exit code 1", false},
+		{endedError{"", banner + "exec request failed on channel 0\r\n", exitOfSSH}, "ssh failed: exec request failed", false},
+		{endedError{"", "System is booting up.\nConnection closed by ::1 port 22\r\n", exitOfSSH}, "after: System is booting up.", false},
+		{endedError{"", postQuantum + proxyEnd, exitOfSSH}, "sshd may have too many", true},
+		{endedError{"", banner + proxyEnd, exitOfSSH}, "sshd may have too many", true},
+	} {
+		err := explainLogin(&tt.ended)
+		if !strings.Contains(err.Error(), tt.want) || errors.Is(err, errDropped) != tt.retried {
+			t.Errorf("%#v: got %q, want %q, with another attempt: %v", tt.ended, err, tt.want, tt.retried)
+		}
 	}
 }
