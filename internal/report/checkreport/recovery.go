@@ -4,7 +4,6 @@ package checkreport
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -87,29 +86,13 @@ func describeReplacement(r workload.Replacement) string {
 	case r.Never:
 		return "A new server never catches up, because the load leaves the volume no time for the copy."
 	case !r.SizeKnown && r.Bytes == 0:
-		return "The time depends on the size of the streams, so the startup probe below may be too short. Give the size with --stored."
+		return "The time depends on the size of the streams, so the startup probe may be too short. Give the size with --stored."
 	}
 	text := fmt.Sprintf("A new server copies %s in %s", prose.FormatSpace(units.Size(r.Bytes)), units.FormatEstimate(r.Seconds))
 	if !r.SizeKnown {
 		text += ", and then the " + unknown + ", for which the startup probe does not allow"
 	}
 	return prose.Sentences(text)
-}
-
-// helmValues returns the settings as values of the NATS Helm chart.
-func helmValues(pod capacity.PodSettings) string {
-	const mib = 1 << 20
-	return fmt.Sprintf(`# values of the NATS Helm chart
-container:
-  env: {GOMEMLIMIT: %.0fMiB}
-  merge:
-    resources:
-      requests: {memory: %.0fMi}
-      limits: {memory: %.0[2]fMi}
-    startupProbe: {failureThreshold: %d}
-podTemplate:
-  merge:
-    spec: {terminationGracePeriodSeconds: %d}`, pod.GoMemLimit/mib, math.Ceil(pod.MemoryLimit/mib), pod.FailureThreshold, pod.GracePeriod)
 }
 
 // memoryFix returns the fix for too little memory. A faster volume takes more, so it allows for the one that removes the
