@@ -10,6 +10,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
+	"storebench/internal/text/units"
 )
 
 // Recovery is what it takes to restart or to replace a server on some volume.
@@ -128,16 +129,24 @@ func (s sizing) addQuickAcks(r *Recovery, sharedLoad float64) {
 func (s sizing) podSettings(r Recovery, longestStart, iops, throughput float64) PodSettings {
 	const leastMemory = 1 << 30 // the model leaves out the clients' connections and their buffers
 	memory := max(r.Memory.Catchup.WithGoMemLimit, r.MemoryForQuickAcks.WithGoMemLimit)
-	if server := s.workload.Server; server.HasMemoryLimit() {
+	server := s.workload.Server
+	ownGoMemLimit := float64(server.GoMemLimit)
+	if server.HasMemoryLimit() {
 		memory = max(memory, float64(server.Memory))
 	} else {
-		memory = max(memory, s.workload.RequiredMemory(), leastMemory)
+		memory = max(memory, s.workload.RequiredMemory(), leastMemory, ownGoMemLimit*4/3)
+	}
+	goMemLimit := workload.GoMemLimitFor(memory)
+	server.Memory = units.Size(memory)
+	server.MemoryAssumed = false
+	if server.MemoryRisk(r.Memory) == workload.MemorySuffices { // only a GOMEMLIMIT that is too high may be lowered
+		goMemLimit = max(goMemLimit, ownGoMemLimit)
 	}
 	return PodSettings{
 		FailureThreshold: evaluate.FailureThreshold(longestStart),
 		GracePeriod:      gracePeriod(s.most(func(server serverSizing) float64 { return server.stopSeconds(iops, throughput) })),
 		MemoryLimit:      memory,
-		GoMemLimit:       workload.GoMemLimitFor(memory),
+		GoMemLimit:       goMemLimit,
 	}
 }
 
