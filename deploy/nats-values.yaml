@@ -50,7 +50,9 @@ podTemplate:
           # check needs 512Mi. With less than a workload needs, the check refuses to start, and its log
           # states the need: then replace this template with limits that cover it.
           resources:
-            $tplYaml: "{{ toJson (.Values.container.merge.resources | default .Values.container.resources) }}"
+            $tplYaml: >-
+              {{ mergeOverwrite (.Values.container.resources | default dict | deepCopy)
+              (.Values.container.merge.resources | default dict) | toJson }}
           securityContext:
             runAsUser: 0 # the chart's default for the server; remove this if you set the pod's user
             allowPrivilegeEscalation: false

@@ -28,9 +28,10 @@ func TestHelmValues(t *testing.T) {
 		MountPath string `yaml:"mountPath"`
 	}
 	var containers []struct {
-		Spread string `yaml:"$tplYamlSpread"`
-		Args   []string
-		Mounts []mount `yaml:"volumeMounts"`
+		Spread    string `yaml:"$tplYamlSpread"`
+		Args      []string
+		Mounts    []mount `yaml:"volumeMounts"`
+		Resources map[string]string
 	}
 	if err := values.PodTemplate.Patch[0].Value.Decode(&containers); err != nil {
 		t.Fatal(err)
@@ -38,6 +39,9 @@ func TestHelmValues(t *testing.T) {
 	users, check := containers[0], containers[1]
 	if !strings.Contains(users.Spread, ".Values.podTemplate.merge") {
 		t.Errorf("the patch starts with %+v, and would remove the user's init containers", users)
+	}
+	if template := check.Resources["$tplYaml"]; !strings.Contains(template, "mergeOverwrite") {
+		t.Errorf("the resources are %q, but the chart merges container.merge.resources into container.resources", template)
 	}
 	hasProfile := func(m mount) bool {
 		return slices.Contains(check.Args, "--profile="+m.MountPath+"/profile.yaml")
