@@ -43,21 +43,22 @@ The workload flags describe what you plan to run; the default is 1,000 msg/s of
 1 KiB, 4 streams (R3) and 43 consumers. A run takes about three minutes, and at
 most 22 on a slow volume.
 
-RUN is the result file of a check. plan then measures nothing, and says whether
-those volumes could take another load. The workload and server flags change the
-load of that run. The answer comes from a model.
+RUN is the result file of a check or a plan. plan then measures nothing, and
+predicts the verdict of another load on those volumes, starting from what the
+run has observed. The workload and server flags change the load of that run.
 
 With --requirements and no DIR, print the IOPS, throughput and space that each
-server needs, and a recommended volume from each cloud vendor. These figures
-come from a model; nothing is measured. -v adds the reasons, all assumptions,
-the needs by month, the other volume types and the restart times. The exit code
-is 4 if a consumer has too many pending acks for the model.
+server needs, a recommended volume from each cloud vendor, and the predicted
+verdict on it. --volume-type and --volume-size name another volume. These
+figures come from a model; nothing is measured. -v adds the reasons, all
+assumptions, the needs by month, the other volume types and the restart times.
 
 --servers spreads the streams over a cluster, and shows what the loss of one
-does. --growth plans for a rising load, and names the month in which the volume
-runs out. With --requirements, --volume-type and --volume-size name that volume.
-The exit code is then 3 if today's load exceeds it or a limit of nats.conf, and
-with --fail-on warn also if a later load within the period does.
+does. --growth names the months in which a rising load gets a worse verdict.
+Within the planned period, that is a warning.
+
+A prediction has the verdicts and the exit codes of a check. To reject a load
+that gets a warning, add --fail-on warn.
 
 Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
 DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.

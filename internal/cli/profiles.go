@@ -123,7 +123,7 @@ func (f *workloadFlags) profileText(cmd *cobra.Command, source profiles.ProfileT
 	if err != nil {
 		return nil, err
 	}
-	if warning := checkreport.StorageWarning(p.Workload); warning != "" {
+	if warning := checkreport.LimitsWarning(p.Workload); warning != "" {
 		command.PrintLines(cmd, "warning: ", []string{warning})
 	}
 	if reflect.DeepEqual(p.Workload, originalWorkload) {

@@ -19,6 +19,7 @@ import (
 type reportFlags struct {
 	thresholds []profiles.Threshold
 	volumeType volumeTypeFlags
+	memory     memoryFlags
 	out        command.Outputs
 }
 
@@ -43,7 +44,7 @@ Output formats: docs/reference.md#output-formats
 Thresholds: docs/workloads.md#your-own-thresholds`,
 		Example: `  storebench report -v
   storebench report run.json -o report.html
-  storebench report --volume-type gp3
+  storebench report --volume-type gp3 --memory-limit 4GiB
   storebench report run.json --threshold 'block_write.p99.9<50ms'`,
 		Args:       cobra.MaximumNArgs(1),
 		SuggestFor: []string{"show", "view", "results", "summary"},
@@ -55,6 +56,7 @@ Thresholds: docs/workloads.md#your-own-thresholds`,
 	f.out.AddHistogram(cmd)
 	f.out.AddVerdictFlags(cmd, &f.thresholds)
 	f.volumeType.addTo(cmd)
+	f.memory.addTo(cmd)
 	return cmd
 }
 
@@ -95,6 +97,9 @@ func (f *reportFlags) report(cmd *cobra.Command, file results.File) error {
 		return cmderr.AsUsage(err)
 	}
 	if err := f.volumeType.applyTo(file); err != nil {
+		return err
+	}
+	if err := f.memory.applyTo(file); err != nil {
 		return err
 	}
 	if err := f.out.Prepare(ctx); err != nil {

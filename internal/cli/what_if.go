@@ -8,7 +8,6 @@ import (
 
 	"storebench/internal/command"
 	"storebench/internal/engine"
-	"storebench/internal/profiles"
 	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
@@ -28,12 +27,11 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 	if err != nil {
 		return err
 	}
-	check, err := f.readCheck(cmd, path)
+	saved, err := f.readSaved(cmd, path)
 	if err != nil {
 		return err
 	}
-	saved := check.Volumes[0]
-	req, err := f.requestOnTopOf(cmd, saved)
+	req, err := f.requestOnTopOf(cmd, saved.Run())
 	if err != nil {
 		return err
 	}
@@ -43,13 +41,15 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 		return err
 	}
 	load := prepared.Run.Workload
-	thresholds := profiles.Override(saved.ThresholdsFor(load, prepared.Run.Thresholds), load.Rate(), f.thresholds...)
-	answer, err := planreport.OfWhatIf(check, capacity.Request{
-		Workload: load, Thresholds: thresholds, Growth: growth, HostMemory: req.Host.UsableMemory(),
-	}, req.Assumptions)
+	outlook, err := planreport.NewRequirements(capacity.Request{
+		Workload: load, Thresholds: saved.Run().ThresholdsFor(load, prepared.Run.Thresholds),
+		Growth: growth, Saved: saved, HostMemory: req.Host.UsableMemory(),
+	}, nil)
 	if err != nil {
 		return cmderr.AsUsage(err)
 	}
+	outlook.Assume(req.Assumptions...)
+	answer := outlook.Report()
 	answer.Command = req.Command
 	f.out.Inputs = append(f.out.Inputs, path)
 	if err := f.out.Prepare(cmd.Context()); err != nil {
@@ -58,8 +58,8 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 	return f.out.Conclude(cmd, answer)
 }
 
-// readCheck returns the check of a volume in a result file, with the types that the flags name.
-func (f *planFlags) readCheck(cmd *cobra.Command, path string) (*results.Check, error) {
+// readSaved returns what a result file has observed of some volumes, with the types and the thresholds that the flags name.
+func (f *planFlags) readSaved(cmd *cobra.Command, path string) (*capacity.Saved, error) {
 	file, err := command.ReadResult(cmd.Context(), path)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,12 @@ func (f *planFlags) readCheck(cmd *cobra.Command, path string) (*results.Check, 
 	if err := f.volumeType.applyTo(file); err != nil {
 		return nil, err
 	}
-	return runs[0].Whole(), nil
+	_ = overrideThresholds(file, f.thresholds) // only the other load must have a step for each
+	if file.Plan == nil {
+		return capacity.SavedCheck(file.Check), nil
+	}
+	verdict, limits := capacity.OfPlan(file.Plan)
+	return capacity.SavedPlan(file.Plan, verdict, limits), nil
 }
 
 // requestOnTopOf returns the request for the workload of a saved run, as the flags change it. --profile replaces that

@@ -59,8 +59,7 @@ var groupFlags = []groupFlag{
 	},
 	settingsFlag("stream", workload.StreamSchema, "max_age=7d,max_bytes=10GiB"),
 	settingsFlag("consumer", workload.ConsumerSchema, "ack_policy=all,mem_storage=true").asRare(),
-	fieldFlag("rate", messageRate, func(g *streamGroup) *float64 { return &g.Rate },
-		"total publish rate, such as 5k (default 1000)\n, in `MSG/S` over all streams"),
+	{name: "rate", set: setRate, usage: "total publish rate, such as 5k (default 1000)\n, in `MSG/S` over all streams"},
 	fieldFlag("get-rate", getRate, func(g *streamGroup) *float64 { return &g.GetRate },
 		"rate of gets of random keys or messages (default 0)\n, in `GETS/S` over all streams"),
 	fieldFlag("size", messageSize, func(g *streamGroup) *units.Size { return &g.Size },
@@ -97,6 +96,13 @@ func groupFlagNames() (names []string) {
 // singleGroupFlagNames returns the groupFlags that cannot change several groups. Only a total rate can be divided.
 func singleGroupFlagNames() []string {
 	return slices.DeleteFunc(groupFlagNames(), func(name string) bool { return name == "rate" })
+}
+
+// setRate parses --rate. A stored size that follows from the rate changes with it, unless --stored then sets that.
+func setRate(g *streamGroup, text string) error {
+	rate, err := messageRate(text)
+	g.SetRate(rate)
+	return err
 }
 
 // setKind parses --kind. A change of kind resets the retention, the consumer settings and the number of keys.
@@ -154,8 +160,7 @@ type workloadFlags struct {
 	cipher     string
 	sync       *workload.SyncInterval
 	semaphore  int
-	memory     units.Size
-	goMemLimit units.Size
+	memoryFlags
 
 	draft bool // the workload is printed for editing, so it may lack its rates
 }
@@ -218,12 +223,7 @@ func (f *workloadFlags) addTo(cmd *cobra.Command) {
 	command.AddFlag(cmd, &f.semaphore, "io-semaphore", semaphoreSize,
 		fmt.Sprintf("max_concurrent_io `SIZE`, %d to %d (default %d)",
 			upstream.MinConcurrentIO, upstream.MaxConcurrentIO, upstream.DefaultConcurrentIO))
-	command.AddFlag(cmd, &f.memory, "memory-limit", command.StorageSize, "memory available to nats-server, such as 8GiB"+
-		"\n, used to estimate cache hits (default: this machine's memory). If you set it, the verdict also "+
-		"requires that a server can run and catch up in `SIZE`")
-	command.AddFlag(cmd, &f.goMemLimit, "gomemlimit", command.StorageSize, "the servers' GOMEMLIMIT `SIZE`, if you set one"+
-		"\n. A server needs less memory if that is at most 90% of --memory-limit")
-	markRare(cmd, "gomemlimit")
+	f.memoryFlags.addTo(cmd)
 	markRare(cmd, "creds")
 }
 

@@ -110,7 +110,7 @@ func (f Found) Derive(streams []workload.StreamGroup, given Given) Derived {
 			annotate("consumers", "", "fanout is how many get each message: change it with count")
 		}
 		if s.NotCovered != nil {
-			annotate("not_covered", "", "their I/O is left out, so a result is INCOMPLETE until you delete this line")
+			annotate("not_covered", "", "their I/O is left out, so a result is INCONCLUSIVE until you delete this line")
 		}
 	}
 	d.Accounts = f.usedAccounts()

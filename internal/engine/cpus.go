@@ -58,7 +58,7 @@ func (c *Prepared) runWhole(ctx context.Context, failFast bool) (*results.Check,
 	if err != nil {
 		return nil, err
 	}
-	worst := evaluate.OfCheck(part)
+	worst := evaluate.WorstVolume(part)
 	lacksWholeLoad := worst.Verdict.Status == results.Inconclusive && worst.Verdict.Has(evaluate.RuleFullLoad)
 	limitedByCPUs := evaluate.MostReducedStep(worst.Run).LimitedBy == measure.ResourceCPUs
 	planned, _ := runner.PlannedTime(c.Steps)

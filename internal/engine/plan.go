@@ -129,7 +129,7 @@ func (p *planner) hasEnded() bool { return len(p.plan.Incidents) > 0 }
 // search runs the trials that a levelSearch chooses. It reports false if it had to stop because a trial did not finish.
 func (p *planner) search(ctx context.Context) (finished bool) {
 	w := p.plan.Check.Workload
-	levels := levelSearch{bottom: lowestLevel(w.Rate()), caution: capacity.CautionOf(&p.plan)}
+	levels := levelSearch{bottom: lowestLevel(w.Rate()), margin: capacity.SafetyMargin}
 	if headroom := capacity.EstimateHeadroom(&p.plan.Check); headroom != nil {
 		levels.headroom = headroom.Ratio
 	}
@@ -137,7 +137,7 @@ func (p *planner) search(ctx context.Context) (finished bool) {
 	for {
 		p.fixedWarnings = capacity.FixedWarnings(p.trials)
 		levels.trials = capacity.WithoutWarnings(p.trials, p.fixedWarnings)
-		levels.top = min(highestLevel(fitsMachine), levels.highestUseful()) // each trial may show that the CPUs allow more
+		levels.top = highestLevel(fitsMachine) // each trial may show that the CPUs allow more
 		p.plan.MachineLimit = p.shortage(w.At(workload.Scenario{Rate: factorAt(levels.top + 1)}))
 		level, more := levels.next()
 		if !more {

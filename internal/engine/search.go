@@ -59,13 +59,13 @@ type levelSearch struct {
 	trials []capacity.Trial // so far
 	// headroom is the factor for which the volume suffices by the sizing model, or 0 if that is unknown.
 	headroom    float64
-	caution     capacity.Caution
+	margin      float64 // see capacity.Limits
 	bottom, top int
 }
 
 // next returns the level to try next. more is false once the search has ended.
 func (s levelSearch) next() (level int, more bool) {
-	limits := capacity.Limits(s.trials, s.caution)
+	limits := capacity.Limits(s.trials, s.margin)
 	if limits.Contradiction != nil {
 		return 0, false
 	}
@@ -95,21 +95,12 @@ func (s levelSearch) next() (level int, more bool) {
 	if passed == nil {
 		return 0, false
 	}
-	level = min(low, levelOf(s.caution.HighestSafe(s.trials, capacity.FirstUnproven(s.trials))))
+	level = min(low, levelOf(capacity.HighestSafe(capacity.FirstUnproven(s.trials), s.margin)))
 	isProven := slices.ContainsFunc(s.trials, func(t capacity.Trial) bool {
 		needsNoMargin := t.FullCheck && levelOf(t.Factor) > level && t.Factor <= passed.Factor
 		return t.Status == results.Pass && (levelOf(t.Factor) == level || needsNoMargin)
 	})
 	return level, !isProven && s.canTry(level)
-}
-
-// highestUseful returns the highest level that is worth a trial. If the sizing model limits the recommended load, a trial
-// far above that cannot change the answer.
-func (s levelSearch) highestUseful() int {
-	if s.caution.MaxFactor == 0 {
-		return maxLevel
-	}
-	return max(0, levelOf(s.caution.MaxFactor)) + wideStep
 }
 
 // between returns a level strictly between low and high. The search moves away from its start in growing steps, and

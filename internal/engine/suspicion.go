@@ -47,7 +47,7 @@ func (c *Prepared) runToVerdict(ctx context.Context, failFast bool) (*results.Ch
 	// The emulator knows only the default thresholds.
 	c.endOnSuspicion(failFast && evaluate.Loosened(&c.Run) == nil)
 	short, err := c.run(ctx, failFast)
-	if err != nil || !c.endedOnSuspicion(short) || evaluate.OfCheck(short).Verdict.Status == results.Fail {
+	if err != nil || !c.endedOnSuspicion(short) || evaluate.WorstVolume(short).Verdict.Status == results.Fail {
 		return short, err
 	}
 	// The first run lacks the phases after the steady load, so it cannot exit 0 if it has to stand.

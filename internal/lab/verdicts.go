@@ -194,7 +194,7 @@ func (c verdictCase) run(ctx context.Context, r *runner, t trial, saveDir string
 		return observation{}, err
 	}
 	verdict := evaluate.Run(run)
-	status := verdict.MeasuredStatus() // skipped steps would make a pass INCOMPLETE
+	status := verdict.MeasuredStatus() // skipped steps would make a pass INCONCLUSIVE
 	explained := c.metric == "" || slices.ContainsFunc(verdict.Findings, func(f evaluate.Finding) bool {
 		hasStatus := f.Outcome.Status() == status && f.Outcome != evaluate.Undecided
 		hasCause := f.Cause != nil && f.Cause.Name == c.cause

@@ -12,8 +12,8 @@ import (
 // condition, and takes the position of the first. If there are none, it is appended.
 //
 // There is one exception, because tightening a threshold must not improve a verdict: warnings that are
-// stricter than the override stay, unless the override is looser than all thresholds that it would replace.
-// With a warning at 10ms and a failure at 100ms, an override of 50ms keeps the warning, and 200ms removes it.
+// stricter than the override stay, unless the override tightens none of the thresholds that it would replace.
+// With a warning at 10ms and a failure at 100ms, an override of 50ms keeps the warning, and one of 100ms or more removes it.
 func Override(thresholds []Threshold, rate float64, overrides ...Threshold) []Threshold {
 	thresholds = slices.Clone(thresholds)
 	for _, override := range overrides {
@@ -32,7 +32,7 @@ func applyOverride(thresholds []Threshold, override Threshold, rate float64) []T
 
 	// Remove the old thresholds, except for the stricter warnings that Override describes.
 	tightensAny := slices.ContainsFunc(thresholds, func(old Threshold) bool {
-		return override.comparableTo(old) && !old.stricterThan(override, rate)
+		return override.comparableTo(old) && !old.stricterThan(override, rate) && (old.Custom || override.stricterThan(old, rate))
 	})
 	thresholds = slices.DeleteFunc(thresholds, func(old Threshold) bool {
 		stays := tightensAny && old.Level == LevelWarn && old.stricterThan(override, rate)

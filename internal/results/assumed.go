@@ -1,5 +1,7 @@
 package results
 
+import "storebench/internal/profiles/workload"
+
 // Assumed is what evaluation takes for granted in a copy of a run, in order to judge one of the cases that the evidence
 // allows. The zero value goes by what the run shows.
 type Assumed struct {
@@ -9,6 +11,8 @@ type Assumed struct {
 	LongQueue bool
 	// SharedBackend means that the volumes of all servers share what the tested one has delivered.
 	SharedBackend bool
+	// Servers is the need of all servers on that backend, as multiples of the need of one.
+	Servers workload.ClusterFactors
 }
 
 // RateEnd is a point of a measure.SustainedRate.

@@ -40,6 +40,20 @@ func (run *Run) Whole() *Check {
 	return run.PartOf
 }
 
+// Changed returns a copy of the check in which a function has changed a shallow copy of each run.
+func (c *Check) Changed(change func(*Run)) *Check {
+	changed := &Check{Leader: c.Leader}
+	for _, volume := range c.Volumes {
+		run := *volume
+		if run.PartOf != nil {
+			run.PartOf = changed
+		}
+		change(&run)
+		changed.Volumes = append(changed.Volumes, &run)
+	}
+	return changed
+}
+
 // Together reports whether run is one of several volumes that were tested together.
 func (run *Run) Together() bool { return len(run.Whole().Volumes) > 1 }
 

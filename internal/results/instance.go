@@ -2,6 +2,7 @@ package results
 
 import (
 	"cmp"
+
 	"storebench/internal/results/system"
 	"storebench/internal/results/volumetype"
 )

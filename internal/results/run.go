@@ -78,6 +78,8 @@ type Run struct {
 	Gate         *Gate           `json:"gate,omitempty"`    // set if it was compared with a history
 	// Assumed is set only in the copies that evaluation makes.
 	Assumed Assumed `json:"-"`
+	// Prediction is set if Workload is not the load that ran, or if the run stands for another volume.
+	Prediction *Prediction `json:"-"`
 	// PartOf is set if the check has a Leader. The run then has the leader's ID, and OwnID is that of its own recording.
 	PartOf *Check `json:"-"`
 	OwnID  string `json:"-"`
@@ -266,10 +268,24 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 	return nil
 }
 
-// ThresholdsFor returns the thresholds of another load w, with the user's thresholds of the run that apply to it.
-func (run *Run) ThresholdsFor(w workload.Workload, builtIn []profiles.Threshold) []profiles.Threshold {
-	kept := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool { return !t.Custom || !t.When.Holds(w) })
-	return profiles.Override(builtIn, w.Rate(), kept...)
+// ThresholdsFor returns the thresholds of the run for another load w. others are those that a new check of w would have.
+// The run keeps its own, so that nearly the same load gets nearly the same verdict. It gains the user's, and those whose
+// condition only w meets.
+func (run *Run) ThresholdsFor(w workload.Workload, others []profiles.Threshold) []profiles.Threshold {
+	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
+		return t.When.Holds(run.Workload) && !t.When.Holds(w)
+	})
+	for _, t := range others {
+		isOverridden := slices.ContainsFunc(thresholds, func(own profiles.Threshold) bool { return own.Custom && own.ID() == t.ID() })
+		switch {
+		case slices.Contains(thresholds, t):
+		case t.Custom:
+			thresholds = profiles.Override(thresholds, w.Rate(), t)
+		case !t.When.Holds(run.Workload) && !isOverridden:
+			thresholds = append(thresholds, t)
+		}
+	}
+	return thresholds
 }
 
 // LabelPairs returns labels as name=value, sorted by name.

@@ -116,9 +116,6 @@ type CatchupVolumes struct {
 	Fsync float64
 }
 
-// minSpare is the part of a saturated volume that a catch-up still gets.
-const minSpare = 0.1
-
 // Replacement is what it takes to replace a server.
 type Replacement struct {
 	// Bytes is what the new server copies. It and Seconds leave out the streams of unknown size, unless SizeKnown.
@@ -129,6 +126,8 @@ type Replacement struct {
 	Never   bool    `json:"never_ends,omitempty"`
 	// Wait is the longest that a publish waits meanwhile, in seconds.
 	Wait float64 `json:"wait_seconds"`
+	// Reads are the bytes behind Wait.
+	Reads Task `json:"-"`
 }
 
 // Replacement returns the worst replacement of any real server of w.
@@ -138,16 +137,17 @@ func (w Workload) Replacement(v CatchupVolumes) Replacement {
 	if v.Shared {
 		copied = 1 / (1/v.Reads + 1/v.Writes)
 	}
-	r := Replacement{SizeKnown: true}
+	r := Replacement{SizeKnown: true, Reads: Task{Load: v.Utilization * v.Reads}}
 	for _, server := range w.EachServer() {
 		c := server.Catchup()
 		r.Bytes = max(r.Bytes, c.Bytes)
 		r.SizeKnown = r.SizeKnown && c.SizeKnown
-		r.Wait = max(r.Wait, c.WaitBytes()/(max(minSpare, spare)*v.Reads))
+		r.Reads.Work = max(r.Reads.Work, c.WaitBytes())
 		if server.Replicated() {
 			r.Seconds = max(r.Seconds, server.replacementSeconds(c, spare*copied, cmp.Or(v.Fsync, TypicalFsyncSeconds)))
 		}
 	}
+	r.Wait = r.Reads.Seconds(v.Reads)
 	if math.IsInf(r.Seconds, 1) {
 		r.Seconds = 0
 		r.Never = true

@@ -42,9 +42,9 @@ type MemoryNeed struct {
 	Steady MemoryLimits `json:"steady"`
 	// Catchup is for the server that replaces another. It equals Steady if no stream is replicated.
 	Catchup MemoryLimits `json:"catchup"`
-	// Known is Catchup for the streams of known size alone. The others count as large in Steady and Catchup. It is zero if no
-	// stream is replicated, because only replacements have shown at which limit a server is killed.
-	Known MemoryLimits `json:"-"`
+	// In Steady and Catchup, the streams of unknown size count as large. In these two, they count as empty.
+	LeastSteady  MemoryLimits `json:"-"`
+	LeastCatchup MemoryLimits `json:"-"`
 }
 
 // LeastGoMemLimit returns the GOMEMLIMIT that holds the live heap of a server under its load.
@@ -57,9 +57,9 @@ const inFlightSpeed = 10e6
 // MemoryNeed returns the most that any real server of w needs, on volumes that read and write some bytes per second.
 // A faster volume takes more memory, because a server keeps the blocks that it has received in the last seconds.
 func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
-	leaders := float64(w.ServerCount() - 1)
+	leaders := float64(max(1, w.ServerCount()-1))
 	for _, server := range w.EachServer() {
-		steady, ofKnownSize := server.steadyMemory()
+		steady, least := server.steadyMemory()
 		c := server.Catchup()
 		speed := min(leaders*reads, writes, server.fastestCopy())
 		if w.Server.ReusesWriteBuffers {
@@ -71,15 +71,14 @@ func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
 		}
 		need.Steady.raiseTo(steady)
 		need.Catchup.raiseTo(steady.plus(receivedMemory(copied, speed)))
-		if server.Replicated() {
-			need.Known.raiseTo(ofKnownSize.plus(receivedMemory(c.Bytes, speed)))
-		}
+		need.LeastSteady.raiseTo(least)
+		need.LeastCatchup.raiseTo(least.plus(receivedMemory(c.Bytes, speed)))
 	}
 	return need
 }
 
-// steadyMemory returns the memory of the server under its load, and the part for the streams of known size.
-func (w Workload) steadyMemory() (all, ofKnownSize MemoryLimits) {
+// steadyMemory returns the memory of the server under its load, and the same if the streams of unknown size are empty.
+func (w Workload) steadyMemory() (all, least MemoryLimits) {
 	const (
 		serverBytes   = 128 << 20
 		bytesPerAsset = 128 << 10
@@ -90,7 +89,7 @@ func (w Workload) steadyMemory() (all, ofKnownSize MemoryLimits) {
 		buffersPerStream     = 8
 	)
 	all = MemoryLimits{serverBytes, garbageFactor * serverBytes}
-	ofKnownSize = all
+	least = all
 	for _, g := range w.Streams {
 		// IndexMemory includes its garbage.
 		fixed := float64(g.Count+g.ConsumerCount())*bytesPerAsset + float64(g.IndexMemory())/garbageFactor
@@ -104,24 +103,26 @@ func (w Workload) steadyMemory() (all, ofKnownSize MemoryLimits) {
 		}
 		own := MemoryLimits{fixed + liveBuffersPerStream*buffers, garbageFactor*fixed + buffersPerStream*buffers}
 		all = all.plus(own)
-		if known {
-			ofKnownSize = ofKnownSize.plus(own)
+		if !known {
+			own = MemoryLimits{fixed, garbageFactor * fixed}
 		}
+		least = least.plus(own)
 	}
-	return all, ofKnownSize
+	return all, least
 }
+
+// ReceivedBlockTime is how long a block of a catch-up counts for the memory. A block stays in the heap until it has been
+// unused for upstream.BufferExpiry. The rest is a margin for the messages in flight, and for data that waits for its writeback.
+const ReceivedBlockTime = upstream.BufferExpiry * 3 / 2
 
 // receivedMemory returns the memory for the blocks of a catch-up that copies some bytes at a speed in bytes per second.
 func receivedMemory(bytes, speed float64) MemoryLimits {
 	const (
-		// A block stays in the heap until it has been unused for upstream.BufferExpiry. The rest is a margin for the
-		// messages in flight, and for data that waits for its writeback.
-		liveTime = upstream.BufferExpiry * 3 / 2
 		// Without a limit, the heap grows until it has the blocks of this time, or this multiple of all that is copied.
 		garbageTime   = 40 * time.Second
 		garbageFactor = 1.5
 	)
-	return MemoryLimits{min(bytes, speed*liveTime.Seconds()), min(garbageFactor*bytes, speed*garbageTime.Seconds())}
+	return MemoryLimits{min(bytes, speed*ReceivedBlockTime.Seconds()), min(garbageFactor*bytes, speed*garbageTime.Seconds())}
 }
 
 // fastestCopy returns the bytes per second that the server is assumed to receive at most, on any volume and with any
@@ -136,49 +137,25 @@ func (w Workload) fastestCopy() (fastest float64) {
 	return fastest
 }
 
-// MemoryRisk is how the memory limit of a server compares with its need.
-type MemoryRisk int
-
-// The risks, from the best to the worst.
-const (
-	MemorySuffices MemoryRisk = iota // also if the user has given no limit
-	// MemoryNeedsGoMemLimit means that the limit suffices only with a GOMEMLIMIT that the user has not given.
-	MemoryNeedsGoMemLimit
-	// GoMemLimitTooLow means that the limit suffices, but that the user's GOMEMLIMIT may be below the live heap. A server then
-	// spends its CPUs on garbage collections, and loses its leaders.
-	GoMemLimitTooLow
-	// MemoryMayBeTooLow means that the limit is below the need, but not below the part of it that is known.
-	MemoryMayBeTooLow
-	MemoryTooLow
-)
-
 // HasMemoryLimit reports whether the user has given the memory of the server.
 func (s *Server) HasMemoryLimit() bool { return s.Memory > 0 && !s.MemoryAssumed }
 
-// MemoryRisk compares the memory limit that the user has given with a need.
-func (s *Server) MemoryRisk(need MemoryNeed) MemoryRisk {
+// LimitsGarbage reports whether the server's GOMEMLIMIT keeps its heap within its memory limit.
+func (s *Server) LimitsGarbage() bool {
 	// GOMEMLIMIT does not cover all of a process's memory, and Go may exceed it for a moment.
 	const maxGoFraction = 0.9
-	limit := float64(s.Memory)
-	hasGoMemLimit := s.GoMemLimit > 0
-	limitsGarbage := hasGoMemLimit && float64(s.GoMemLimit) <= math.Ceil(maxGoFraction*limit)
-	switch {
-	case !s.HasMemoryLimit():
-		return MemorySuffices
-	case limit < need.Known.WithGoMemLimit:
-		return MemoryTooLow
-	case limit < need.Catchup.WithGoMemLimit:
-		return MemoryMayBeTooLow
-	case hasGoMemLimit && float64(s.GoMemLimit) < need.LeastGoMemLimit():
-		return GoMemLimitTooLow
-	case limit < need.Catchup.WithoutGoMemLimit && !limitsGarbage:
-		return MemoryNeedsGoMemLimit
-	}
-	return MemorySuffices
+	return s.GoMemLimit > 0 && float64(s.GoMemLimit) <= math.Ceil(maxGoFraction*float64(s.Memory))
 }
 
 // GoMemLimitFor returns the GOMEMLIMIT for a memory limit, in whole MiB as bytes. It leaves a quarter for the page cache.
 func GoMemLimitFor(memoryLimit float64) float64 {
 	const mib = 1 << 20
 	return math.Floor(0.75*memoryLimit/mib) * mib
+}
+
+// SetMemory sets the memory limit of the server, which also limits its unsynced data.
+func (s *Server) SetMemory(limit units.Size) {
+	s.Memory = limit
+	s.MemoryAssumed = false
+	s.MaxUnsynced = limit
 }

@@ -308,3 +308,7 @@ func (w *Workload) AssumeMemory(bytes int64) {
 		w.Server.MemoryAssumed = true
 	}
 }
+
+// StreamEfficiency is the fraction of a volume's throughput at which one stream loads blocks, one at a time. On volumes
+// with just enough IOPS for their throughput, a stream reached 60% to 72%.
+const StreamEfficiency = 0.6

@@ -18,7 +18,7 @@ func (w *Workload) SetRate(total float64) {
 	}
 	sum := Sum(*w, weight)
 	for i, g := range w.Streams {
-		w.Streams[i].Rate = units.RoundSignificant(total*weight(g)/sum, rateDigits)
+		w.Streams[i].SetRate(units.RoundSignificant(total*weight(g)/sum, rateDigits))
 	}
 }
 
@@ -26,7 +26,7 @@ func (w *Workload) SetRate(total float64) {
 func (g StreamGroup) changedBy(rate, stored float64) StreamGroup {
 	changed := g
 	if rate != 1 {
-		changed = g.atRateFactor(rate)
+		changed = g.withStoreOf(g.withRatesScaled(rate))
 	}
 	if stored == 0 || g.Stored == 0 || g.Rate == 0 {
 		return changed
@@ -38,19 +38,35 @@ func (g StreamGroup) changedBy(rate, stored float64) StreamGroup {
 	return changed
 }
 
-// atRateFactor returns g with its rates multiplied by factor, and with the stored size that follows from them.
-func (g *StreamGroup) atRateFactor(factor float64) StreamGroup {
-	scaled := g.withRatesScaled(factor)
-	if g.Stored == 0 {
-		return scaled
+// SetRate changes the msg/s of g, and the stored size that follows from them.
+func (g *StreamGroup) SetRate(rate float64) {
+	changed := *g
+	changed.Rate = rate
+	*g = g.withStoreOf(changed)
+}
+
+// withStoreOf returns changed, which is g at other rates, with the size that the streams of g then have.
+func (g *StreamGroup) withStoreOf(changed StreamGroup) StreamGroup {
+	if g.Stored == 0 || g.keptRate() <= 0 || changed.keptRate() <= 0 || changed.keptRate() == g.keptRate() {
+		return changed
 	}
 	limitBefore, _ := g.LimitSize() // 0 without limits
-	limit, _ := scaled.LimitSize()
-	if limitBefore > 0 && limit != limitBefore {
-		scaled.Keys = scaled.EffectiveKeys() // the default depends on Stored
-		scaled.Stored = max(g.Size, cappedSize(float64(g.Stored)*float64(limit)/float64(limitBefore)))
+	limit, _ := changed.LimitSize()
+	factor := 1.0
+	if limitBefore > 0 {
+		factor = float64(limit) / float64(limitBefore)
 	}
-	return scaled
+	// Streams that hold less than another limit allows are limited by their age, whatever their rate implies.
+	ceiling, hasCeiling := g.sizeCeiling()
+	if g.Config.MaxAge > 0 && hasCeiling && g.Kind() != KindKV {
+		untilCeiling := float64(ceiling.size) / float64(g.Stored)
+		factor = max(factor, min(changed.keptRate()/g.keptRate(), untilCeiling))
+	}
+	if factor != 1 {
+		changed.Keys = changed.EffectiveKeys() // the default depends on Stored
+		changed.Stored = max(g.Size, cappedSize(factor*float64(g.Stored)))
+	}
+	return changed
 }
 
 // withRatesScaled returns a copy of g with its rates multiplied by factor.

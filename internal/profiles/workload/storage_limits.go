@@ -179,3 +179,25 @@ func (u StorageUse) Setting() string {
 	}
 	return "max_file of account " + u.Account.Name
 }
+
+// TakeLimits gives w the limits of other on the memory, the storage and the assets. Those change a verdict, but not the load.
+func (w *Workload) TakeLimits(other Workload) {
+	s, limits := &w.Server, other.Server
+	if limits.HasMemoryLimit() && (limits.Memory != s.Memory || s.MemoryAssumed) {
+		s.SetMemory(limits.Memory)
+	}
+	if limits.MaxFileStore != s.MaxFileStore {
+		s.MaxFileStore = limits.MaxFileStore
+		s.MaxFileStoreReported = limits.MaxFileStoreReported
+		s.StoreFraction = limits.StoreFraction
+	}
+	s.GoMemLimit = limits.GoMemLimit
+	s.MaxHAAssets = limits.MaxHAAssets
+	w.Accounts = other.Accounts
+	if w.Cluster != nil {
+		cluster := *w.Cluster
+		cluster.Server = w.Server
+		cluster.Accounts = other.Whole().Accounts
+		w.Cluster = &cluster
+	}
+}

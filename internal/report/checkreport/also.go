@@ -41,7 +41,7 @@ func (o otherProblem) key() findingKey {
 // withOthers returns p, which describes the finding leading, with the other problems of a number of volumes. Each gets a
 // fix, unless an earlier one removes it too. leading is the zero value if p is about missing evidence.
 func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, volumes int) Problem {
-	given := []string{p.Remedy}
+	given := []string{p.Remedy, ""}
 	removed := slices.Clone(p.Removes)
 	var notMeasured, exceeded, undecided []string
 	p.alsoBesideTables = []string{}
@@ -61,7 +61,7 @@ func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 		text := summarizeProblem(same, described, volumes)
 		// A hang, a stall or an I/O error explains slow operations, and a faster volume is no fix for it.
 		isExplained := leading.Incident != nil && leading.IsFault() && o.IsThreshold() || isStall(leading) && followsStall(o.Finding)
-		isFixed := slices.Contains(given, described.Remedy) || slices.Contains(removed, o.ID()) && joinsVolumeFix(o.volume.Run, o.Finding)
+		isFixed := slices.Contains(given, described.Remedy) || slices.Contains(removed, o.ID())
 		needsAdvice := o.IsFault() && !isFixed && !isExplained
 		switch {
 		case needsAdvice:
@@ -138,15 +138,10 @@ func whereIs(same []otherProblem, volumes int) string {
 	}
 	names = prose.Unique(names)
 	switch {
-	case volumes == 1, len(names) == volumes, !isAboutOneVolume(same[0].Finding):
+	case volumes == 1, len(names) == volumes, !same[0].AboutOneVolume():
 		return ""
 	case len(names) > 1 && len(page.JoinNames(names)) > maxLength:
 		return units.Plural(len(names), "volume")
 	}
 	return page.JoinNames(names)
-}
-
-// isAboutOneVolume reports whether f is about its volume, rather than about the whole check or the servers.
-func isAboutOneVolume(f evaluate.Finding) bool {
-	return f.Rule != evaluate.RuleRegression && f.Rule != evaluate.RuleMemory
 }

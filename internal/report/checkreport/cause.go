@@ -9,7 +9,6 @@ import (
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
 	"storebench/internal/results"
-	"storebench/internal/results/capacity"
 	"storebench/internal/results/cause"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
@@ -47,7 +46,8 @@ var causes = map[cause.Name]explanation{
 }
 
 // describeCause returns the cause of a finding with its strongest evidence, and the fix for that cause.
-func describeCause(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) explanation {
+func (r Builder) describeCause(f evaluate.Finding) explanation {
+	run := r.Run
 	switch {
 	case f.Cause == nil, f.AboutDurability():
 		return explanation{}
@@ -64,8 +64,10 @@ func describeCause(run *results.Run, f evaluate.Finding, problems []evaluate.Fin
 	case cause.CPU:
 		e.fix = cmp.Or(quotaFix(run, f.Readings), e.fix)
 	case cause.Throttle:
-		figures, conditions := describeFigures(capacity.FixFor(run, FixedTogether(run, f, problems)...))
+		fix := r.fixFor(f)
+		figures, conditions := describeFigures(fix)
 		e.fix += prose.WithPrefix(" until ", page.JoinNames(conditions)) + prose.WithPrefix(". The workload requires ", page.JoinNames(figures))
+		e.fix += prose.WithPrefix(". Also ", describeMemoryChange(run, fix.MemorySettings))
 	case cause.CPUSpeed, cause.FileSystem:
 		if !f.Check().NeedsFasterVolume || f.AboutShortage() { // the check's own fix has the figures
 			e.fix = ""

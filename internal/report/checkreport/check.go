@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
@@ -27,6 +28,11 @@ type Builder struct {
 	recovery *capacity.Recovery
 	// Situations are those of the whole check too.
 	Situations capacity.Situations
+	// whole is Verdict with the problems of any other volumes.
+	whole evaluate.Verdict
+	// These take many evaluations, so each is computed once, and only if a report needs it.
+	fixes    func() fixes
+	headroom func() *capacity.Headroom
 }
 
 // NewBuilder evaluates a run.
@@ -34,8 +40,18 @@ func NewBuilder(run *results.Run) Builder { return BuilderOf(run, evaluate.Run(r
 
 // BuilderOf is NewBuilder for a run that has been evaluated.
 func BuilderOf(run *results.Run, v evaluate.Verdict) Builder {
-	situations := capacity.SituationsOf([]evaluate.Judged{{Run: run, Verdict: v}}, nil)
-	return Builder{run, v, capacity.ClusterOf(run), capacity.RecoveryOf(run.Whole()), situations}
+	judged := evaluate.Judged{Run: run, Verdict: v}
+	r := Describer(run, v)
+	r.headroom = sync.OnceValue(func() *capacity.Headroom { return capacity.HeadroomOf(run, v) })
+	r.ServerLoss = capacity.ClusterOf(run)
+	r.recovery = capacity.RecoveryOf(run.Whole())
+	r.Situations = capacity.SituationsOf(judged, []evaluate.Judged{judged}, nil)
+	return r
+}
+
+// Describer returns a Builder that only puts the findings of a verdict into words. It has no tables of its own.
+func Describer(run *results.Run, v evaluate.Verdict) Builder {
+	return Builder{Run: run, Verdict: v, whole: v, fixes: lazyFixes(run, v), headroom: func() *capacity.Headroom { return nil }}
 }
 
 // Of evaluates a check.
@@ -68,36 +84,19 @@ func (r Builder) Page() page.Page { return r.pageWith(r.WorstProblem()) }
 
 // pageWith is like page, with the problem that the answer describes.
 func (r Builder) pageWith(worst Problem) page.Page {
-	p := page.Page{
+	answer, brief := r.answerLines(worst)
+	return page.Page{
 		Stamp:      report.Stamp(&r.Run.Recording, report.NATSServerOf(r.Run)),
 		Scope:      r.scope(),
 		Command:    r.Run.Whole().Recording().Command,
 		Ticket:     true,
 		Status:     r.Verdict.Status.String(),
-		Answer:     page.Lines{{Name: prose.StatusLabel(r.Verdict.Status), Value: r.decision(worst)}},
+		Answer:     answer,
+		Brief:      brief,
 		More:       "For all checks and what was not tested, add -v.",
 		Checks:     r.checks(),
 		Properties: r.properties(),
 	}
-	expectation := r.describeExpectation()
-	if expectation != "" && !r.LeadingFinding().AboutColdStart() { // it has the impact on running clients, with figures
-		worst.Impact = ""
-	}
-	p.Answer = append(p.Answer, worst.Lines()...)
-	p.Answer.Add("Expect", expectation)
-	p.Answer = append(p.Answer, r.Caveats()...)
-	p.Brief = worst.BriefOthers()
-	p.Brief.Add("Fix", worst.Fix)
-	p.Brief = append(p.Brief, r.Caveats()...)
-	return p
-}
-
-// decision returns the headline of the answer. A warning allows the use of what was tested, unless that may lose data.
-func (r Builder) decision(worst Problem) string {
-	if r.Verdict.Status != results.Warn || slices.ContainsFunc(r.Verdict.Problems(), evaluate.Finding.AboutDurability) {
-		return worst.Headline()
-	}
-	return prose.Sentences("You can use " + testedIn(r.Run).Name + ", but " + worst.Claim.About(worst.Subject.pronoun))
 }
 
 // WorstProblem describes what decides the verdict, and names the other problems. For a pass, it has only a headline.
@@ -106,7 +105,7 @@ func (r Builder) WorstProblem() Problem {
 		return r.headlineProblem()
 	}
 	leading := r.LeadingFinding()
-	return r.headlineProblem().withOthers(leading, r.otherProblems(leading), 1)
+	return r.withFixForPass(r.headlineProblem()).withOthers(leading, r.otherProblems(leading), 1)
 }
 
 // LeadingFinding returns the finding that the headline is about, or the zero value if it is about none.
@@ -121,11 +120,6 @@ func (r Builder) LeadingFinding() evaluate.Finding {
 // lacksEvidence reports whether the headline is about missing evidence. A risk of data loss matters more.
 func (r Builder) lacksEvidence() bool {
 	return r.Verdict.Status == results.Incomplete && !slices.ContainsFunc(r.Verdict.Problems(), evaluate.Finding.AboutDurability)
-}
-
-// Describe puts one of the run's problems into words.
-func (r Builder) Describe(f evaluate.Finding) Problem {
-	return Describe(r.Run, f, r.Verdict.Problems()...)
 }
 
 // headlineProblem is worstProblem without the other problems.
@@ -184,11 +178,11 @@ func (r Builder) Caveats() (lines page.Lines) {
 	if run.Gate != nil && run.Gate.Status == results.Pass { // any other gate is a problem, and has a row
 		lines.Add("History", r.describeGate())
 	}
-	if recorded := run.Whole().Recording().VerdictBefore(r.Verdict.Status); recorded != nil {
+	if recorded := run.Whole().Recording().VerdictBefore(r.Verdict.Status); recorded != nil && run.Prediction == nil {
 		lines.Add("Recorded", "This run was first saved with the verdict "+prose.StatusLabel(*recorded)+".")
 	}
 	var caveats []string
-	if qualifies && !run.ChecksCluster() && profiles.Screening(run.Profile.Duration) {
+	if qualifies && len(run.Rounds) > 0 && !run.ChecksCluster() && profiles.Screening(run.Profile.Duration) {
 		caveats = append(caveats, "this short run is only a screening test")
 	}
 	if loosened := evaluate.Loosened(run); qualifies && loosened != nil {

@@ -53,7 +53,7 @@ func (r Builder) CheckOf(f evaluate.Finding) page.Check {
 		c.Message = describeResult(f)
 	default:
 		c.Details = r.problemDetails(f)
-		c.Message = Describe(r.Run, f).Cause
+		c.Message = r.Describe(f).Cause
 	}
 	return c
 }

@@ -1,7 +1,10 @@
 package checkreport
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+	"sync"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
@@ -14,80 +17,116 @@ import (
 	"storebench/internal/text/units"
 )
 
-// UsualFix returns the fix for a finding whose cause has none of its own, and an alternative or "". A faster volume also
-// removes the other problems that it can, so that the user does not have to replace the volume twice.
-func UsualFix(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) (fix, alternative string) {
-	own := evaluate.FixOf(run, f)
-	if f.Rule == evaluate.RuleRegression && f.Outcome == evaluate.Failed && !run.ChecksCluster() {
-		if short := capacity.ShortagesOf(run); short != nil {
+// fixes are the results of capacity.FixesFor.
+type fixes struct{ least, whole capacity.Fix }
+
+// lazyFixes returns a function that finds the fixes of a verdict once. Each takes several evaluations.
+func lazyFixes(run *results.Run, v evaluate.Verdict) func() fixes {
+	return sync.OnceValue(func() fixes {
+		least, whole := capacity.FixesFor(run, v)
+		return fixes{least, whole}
+	})
+}
+
+// fixFor returns the smaller of the fixes that removes f, or an empty one. A slow restart has none unless it fails, because it is
+// usually cheaper to allow for it.
+func (r Builder) fixFor(f evaluate.Finding) capacity.Fix {
+	if !capacity.IsFixable(r.Run, f) {
+		return capacity.Fix{}
+	}
+	all := r.fixes()
+	isSame := func(other evaluate.Finding) bool { return other.ID() == f.ID() && other.Outcome == f.Outcome }
+	switch {
+	case slices.ContainsFunc(all.least.Removes, isSame):
+		return all.least
+	case f.AboutColdStart():
+		return capacity.Fix{}
+	}
+	return all.whole
+}
+
+// usualFix returns the fix for a finding whose cause has none of its own, and an alternative or "". own is the advice of its
+// check. The fix also removes the other problems that it can, so that the user does not have to replace the volume twice.
+func (r Builder) usualFix(f evaluate.Finding, own string) (fix, alternative string) {
+	if f.Rule == evaluate.RuleRegression && f.Outcome == evaluate.Failed && !r.Run.ChecksCluster() {
+		if short := capacity.ShortagesOf(r.Run); short != nil {
 			return "find out what changed, and restore what the workload requires: " + describeShortages(short), ""
 		}
 	}
-	if f.Rule == evaluate.RuleMemory {
-		return memoryFix(run, f, problems), ""
-	}
-	if !evaluate.NeedsFasterVolume(run, f) {
-		return own, ""
-	}
-	if f.Check().NeedsFasterVolume || f.AboutColdStart() {
-		alternative = own
-	}
-	volume := capacity.FixFor(run, FixedTogether(run, f, problems)...)
-	const throttle = "turn on the device's writeback throttling (wbt_lat_usec), which makes bursts of writes much smaller"
+	change := r.fixFor(f)
 	switch {
-	case volume.Throttled && volume.HasRates && volume.MedianFsync == 0 && volume.Unmodeled == nil:
-		return throttle, ""
-	case volume.Throttled:
-		return throttle + ". Then use " + describeFasterVolume(run, f, volume), ""
+	case change.IsEmpty():
+		return own, ""
+	case f.Setting() != "", f.IsThreshold() && f.IsFault() && !f.Check().NeedsFasterVolume && !f.AboutColdStart():
+		return describeFix(r.Run, change), ""
 	}
-	return "use " + describeFasterVolume(run, f, volume), alternative
+	return describeFix(r.Run, change), own
 }
 
-// FixedTogether returns the problems that one faster volume should remove along with f.
-func FixedTogether(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) []evaluate.Finding {
-	if !joinsVolumeFix(run, f) || len(problems) == 0 {
-		return []evaluate.Finding{f}
+// withFixForPass returns the problem of an answer with what a PASS takes, unless its fix is that already.
+func (r Builder) withFixForPass(p Problem) Problem {
+	if r.Verdict.Status == results.Pass || r.lacksEvidence() {
+		return p
 	}
-	return slices.DeleteFunc(slices.Clone(problems), func(p evaluate.Finding) bool { return !joinsVolumeFix(run, p) })
+	all := r.fixes()
+	text := describeFix(r.Run, all.whole)
+	isNew := func(f evaluate.Finding) bool { return !slices.Contains(p.Removes, f.ID()) }
+	switch {
+	case text == "", prose.Sentences(prose.Capitalize(text)) == p.Remedy:
+		return p
+	case all.whole.Verdict == results.Pass:
+		p.ForPass = prose.Sentences("For a PASS, " + text)
+	case all.whole.Verdict == results.Warn && p.Removes != nil && slices.ContainsFunc(all.whole.Removes, isNew):
+		p.ForPass = prose.Sentences("For fewer warnings, " + text)
+	default:
+		return p
+	}
+	p.Removes = append(p.Removes, idsOf(slices.DeleteFunc(slices.Clone(all.whole.Removes), evaluate.Finding.AboutColdStart))...)
+	return p
 }
 
-// removedWith returns the IDs of the problems that the volume in the UsualFix of f removes, if that asks for one.
-func removedWith(run *results.Run, f evaluate.Finding, problems []evaluate.Finding) (ids []string) {
-	isLeadingMemory := f.Rule == evaluate.RuleMemory && len(problems) > 0 && problems[0].Rule == evaluate.RuleMemory
-	if !isLeadingMemory && !joinsVolumeFix(run, f) {
-		return nil
-	}
-	for _, p := range append([]evaluate.Finding{f}, problems...) {
-		if joinsVolumeFix(run, p) {
-			ids = append(ids, p.ID())
-		}
+func idsOf(findings []evaluate.Finding) (ids []string) {
+	for _, f := range findings {
+		ids = append(ids, f.ID())
 	}
 	return ids
 }
 
-// joinsVolumeFix reports whether one faster volume should remove f along with other problems. A slow restart stands
-// alone, because it is usually cheaper to allow for it.
-func joinsVolumeFix(run *results.Run, f evaluate.Finding) bool {
-	return f.IsFault() && evaluate.NeedsFasterVolume(run, f) && !f.AboutColdStart()
-}
-
-// describeFigures returns the figures of a fix, and the thresholds that the volume must meet besides.
-func describeFigures(fix capacity.Fix) (figures, conditions []string) {
-	if !fix.HasRates {
-		required := fix.Required.Amounts()
-		figures = []string{prose.FormatCount(required.IOPS) + " IOPS", prose.FormatValue(required.Throughput, units.BytesPerSecond)}
+// describeFix returns what must change, as clauses that start with a verb. It returns "" for an empty fix.
+func describeFix(run *results.Run, fix capacity.Fix) string {
+	var changes []string
+	if fix.Throttle {
+		changes = append(changes, "turn on the device's writeback throttling (wbt_lat_usec), which makes bursts of writes much smaller")
 	}
-	latencies, conditions := describeLatencies(fix)
-	return append(figures, latencies...), conditions
+	changes = append(changes,
+		describeVolumeChange(run, fix),
+		prose.WithPrefix("use an instance type whose disks sustain ", page.JoinNames(describeRates(fix.Instance))),
+		describeMemoryChange(run, fix.MemorySettings))
+	for _, f := range fix.Settings {
+		changes = append(changes, evaluate.FixOf(run, f))
+	}
+	return strings.Join(prose.Unique(changes), ". Also ")
 }
 
-// describeLatencies is describeFigures without the rates.
-func describeLatencies(fix capacity.Fix) (figures, conditions []string) {
-	switch {
-	case fix.HasMedianFsync:
-		figures = append(figures, "a median fsync that stays under "+units.FormatLatency(fix.MedianFsync)+" (as this one's does)")
-	case fix.MedianFsync > 0:
-		figures = append(figures, "a median fsync under "+units.FormatLatency(fix.MedianFsync))
+// describeRates returns the IOPS and the throughput of a, as far as they are set.
+func describeRates(a capacity.Amounts) (figures []string) {
+	if a.IOPS > 0 {
+		figures = append(figures, prose.FormatCount(a.IOPS)+" IOPS")
+	}
+	if a.Throughput > 0 {
+		figures = append(figures, prose.FormatValue(a.Throughput, units.BytesPerSecond))
+	}
+	return figures
+}
+
+// describeFigures returns the figures of a fix's volume, and the thresholds that it must meet besides.
+func describeFigures(fix capacity.Fix) (figures, conditions []string) {
+	figures = describeRates(fix.Volume)
+	if fix.Volume.Size > 0 {
+		figures = append(figures, prose.QuantityUnits[volumetype.Size].Amount(fix.Volume.Size))
+	}
+	if fix.Volume.FsyncLatency > 0 {
+		figures = append(figures, "a median fsync under "+units.FormatLatency(fix.Volume.FsyncLatency))
 	}
 	for _, unmodeled := range fix.Unmodeled {
 		unmodeled.Scope = "" // the new volume must meet the threshold for every group
@@ -100,40 +139,62 @@ func describeLatencies(fix capacity.Fix) (figures, conditions []string) {
 	return figures, conditions
 }
 
-// describeFasterVolume returns the volume that would remove a finding, with its figures. If the user is known to be on
-// a cloud, it adds a type that has them.
-func describeFasterVolume(run *results.Run, f evaluate.Finding, fix capacity.Fix) string {
+// describeVolumeChange returns the volume of a fix, or "" if that can stay. If the user is known to be on a cloud, it adds a
+// type that has its figures.
+func describeVolumeChange(run *results.Run, fix capacity.Fix) string {
+	if backend := describeRates(fix.Backend); backend != nil {
+		return describeBackendChange(fix, backend)
+	}
 	figures, conditions := describeFigures(fix)
-	hasOwnThreshold := slices.ContainsFunc(fix.Unmodeled, func(unmodeled evaluate.Finding) bool { return unmodeled.Threshold.Custom })
+	if figures == nil && conditions == nil {
+		return ""
+	}
+	hasOwnThreshold := slices.ContainsFunc(fix.Unmodeled, func(f evaluate.Finding) bool { return f.Threshold.Custom })
 	if figures == nil && !hasOwnThreshold {
 		figures = []string{"lower latency"}
-		if f.Metric() == metrics.Get || run.Workload.RandomReadThroughput() > 0 {
+		if run.Workload.RandomReadThroughput() > 0 {
 			figures = []string{"lower read latency"}
 		}
 	}
-
-	text := "a volume" + prose.WithPrefix(" with ", page.JoinNames(figures))
+	text := prose.WithPrefix(" with ", page.JoinNames(figures))
 	if figures != nil && conditions != nil {
 		text += ","
 	}
 	text += prose.WithPrefix(" on which ", page.JoinNames(conditions))
+
+	text = "use a volume" + text
 	switch {
-	case hasOwnThreshold: // vendors publish no latencies, so no cloud volume is known to meet it
+	case hasOwnThreshold, fix.Cloud == "": // vendors publish no latencies, so no cloud volume is known to meet such a threshold
 		return text
-	case fix.HasRates && conditions != nil:
-		return text + ". This one already has the required " + prose.DescribeRates(fix.Required.Amounts())
-	case fix.HasRates:
-		return text
-	case evaluate.LimitedByInstance(run, f):
-		return text + ", on an instance type whose disk limits are at least that high"
-	case fix.Cloud == "":
-		return text
-	case fix.Volume == nil:
+	case fix.Product == nil:
 		return text + ", which is more than any listed volume of " + fix.Cloud + " has"
 	case fix.IsTestedType:
 		return text + ". This volume's type should deliver that, so check the disk limits of your instance"
 	}
-	return text + ", such as " + describeProduct(*fix.Volume)
+	return text + ", such as " + describeProduct(*fix.Product)
+}
+
+// describeBackendChange is describeVolumeChange for volumes that share a limit, which must have some rates together.
+func describeBackendChange(fix capacity.Fix, rates []string) string {
+	text := fmt.Sprintf("give the backend %s, or each server its own disks with %s", page.JoinNames(rates), page.JoinNames(describeRates(fix.Volume)))
+	fix.Volume.IOPS = 0
+	fix.Volume.Throughput = 0
+	figures, conditions := describeFigures(fix)
+	return text + prose.WithPrefix(". Both need ", page.JoinNames(figures)) + prose.WithPrefix(". Make sure that ", page.JoinNames(conditions))
+}
+
+// describeMemoryChange returns the settings of the memory that must change, or "".
+func describeMemoryChange(run *results.Run, m capacity.MemorySettings) string {
+	goMemLimit := units.Size(m.GoMemLimit)
+	switch {
+	case m.MemoryLimit > 0:
+		return fmt.Sprintf("give each server %s of memory and GOMEMLIMIT=%v", prose.FormatBytes(int64(m.MemoryLimit)), goMemLimit)
+	case goMemLimit == 0:
+		return ""
+	case run.Workload.Server.GoMemLimit == 0:
+		return fmt.Sprintf("set GOMEMLIMIT=%v on the servers, and add `--gomemlimit %[1]v` to this command", goMemLimit)
+	}
+	return fmt.Sprintf("set GOMEMLIMIT=%v on the servers", goMemLimit)
 }
 
 // describeThreshold returns the threshold of f as a text such as "under 10 ms".

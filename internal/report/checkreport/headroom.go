@@ -8,25 +8,26 @@ import (
 	"storebench/internal/text/units"
 )
 
-// resourceNames maps each resource to its display name.
-var resourceNames = map[capacity.Resource]string{
+// ResourceNames maps each resource to its display name.
+var ResourceNames = map[capacity.Resource]string{
 	capacity.IOPS:         "IOPS",
 	capacity.Throughput:   "throughput",
 	capacity.FsyncLatency: "fsync latency",
 	capacity.Space:        "free space",
 	capacity.StorageLimit: "storage limit",
+	capacity.Memory:       "memory",
 	capacity.HAAssets:     "max_ha_assets",
 }
 
 // describeHeadroom returns the headroom with the rates at which it ends, and where it comes from.
 func (r Builder) describeHeadroom() string {
-	h := capacity.HeadroomOf(r.Run, r.Verdict)
+	h := r.headroom()
 	if h == nil {
 		return ""
 	}
-	resource := resourceNames[h.Resource]
+	resource := ResourceNames[h.Resource]
 	if h.Ratio == 0 {
-		return fmt.Sprintf("None: at any rate, the sizing model asks for more than was measured (%s).", resource)
+		return fmt.Sprintf("None: the model predicts a problem at any rate (%s).", resource)
 	}
 	const digits = 3
 	w := r.Run.Workload.Whole()
@@ -38,6 +39,6 @@ func (r Builder) describeHeadroom() string {
 	if h.AtLeast {
 		factor += " or more"
 	}
-	return fmt.Sprintf("%s, limited by %s. With the same streams, the volume meets what the sizing model "+
-		"asks for up to %s. To test other rates, use plan instead of check.", factor, resource, rates)
+	return fmt.Sprintf("%s, limited by %s. With the same streams, the model predicts no new problem "+
+		"and no failure up to %s. To test other rates, use plan instead of check.", factor, resource, rates)
 }

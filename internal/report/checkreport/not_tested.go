@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/prose"
@@ -45,7 +46,8 @@ func hasStep(run *results.Run, m metrics.Metric) bool { return run.StepOf(m).Nam
 
 // testedReplacement reports whether run has measured how long clients wait while a server is replaced.
 func testedReplacement(run *results.Run) bool {
-	return hasStep(run, metrics.ReplacementWait) && evaluate.ValueOf(run, metrics.ReplacementWait) != nil
+	isJudged := slices.ContainsFunc(run.Thresholds, func(t profiles.Threshold) bool { return t.Metric == metrics.ReplacementWait })
+	return isJudged && evaluate.ValueOf(run, metrics.ReplacementWait) != nil
 }
 
 // ranTestCluster reports whether the step of the test cluster ran. A failure can end a run before it.

@@ -62,7 +62,7 @@ func (r Builder) otherNotes() []string {
 // assumed returns what the verdict rests on, and the user did not state.
 func (r Builder) assumed() []string {
 	assumptions := slices.Clone(r.Run.Assumptions)
-	if evaluate.StandsIn(r.Run) {
+	if evaluate.StandsIn(r.Run) && r.Run.Volume.SizeBytes > 0 {
 		assumptions = append(assumptions, fmt.Sprintf("the real volume (%s) is empty, and as fast as this one (%s)",
 			page.Size(r.Run.GivenVolumeSize), page.Size(r.Run.Volume.SizeBytes)))
 	}

@@ -3,11 +3,13 @@ package checkreport
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
 	"storebench/internal/results"
+	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
@@ -20,12 +22,14 @@ type Problem struct {
 	Cause  string `json:"cause,omitempty"`
 	Impact string `json:"impact,omitempty"`
 	Fix    string `json:"fix,omitempty"`
+	// ForPass is what a PASS takes, if that is more than Fix. Only the problem of an answer has it.
+	ForPass string `json:"fix_for_pass,omitempty"`
 	// Also describes the other problems of a run, the worst first. Only the problem of an answer has it.
 	Also []string `json:"also,omitempty"`
 
 	// Remedy is Fix without its alternative. Problems that one change removes have the same.
 	Remedy string `json:"-"`
-	// Removes has the IDs of the findings that a faster volume in Fix removes.
+	// Removes has the IDs of the findings that the changes in Fix and ForPass remove.
 	Removes []string `json:"-"`
 	// alsoBesideTables replaces Also where tables have the figures, unless it is nil.
 	alsoBesideTables []string
@@ -42,12 +46,20 @@ var (
 	theseVolumes = subject{"these volumes", "they"}
 )
 
-// subjectOf returns what a run has checked.
+// subjectOf returns what a run has checked, or stands for.
 func subjectOf(run *results.Run) subject {
-	if run.ChecksCluster() {
+	switch {
+	case run.ChecksCluster():
 		return thisCluster
+	case run.Prediction == nil || run.Prediction.Tested != nil:
+		return ThisVolume
+	case run.Prediction.BelowRecommended:
+		speed := run.Prediction.Volume
+		return subject{"a volume with " + prose.DescribeRates(capacity.Amounts{IOPS: speed.IOPS, Throughput: speed.Throughput}), "it"}
+	case run.Prediction.ToBeChosen:
+		return subject{"the recommended volume", "it"}
 	}
-	return ThisVolume
+	return subject{strings.Join(prose.Unique([]string{"this", run.KnownType().Name, "volume"}), " "), "it"}
 }
 
 // testedIn returns all that the check of a run has tested.
@@ -71,6 +83,7 @@ func (p Problem) Lines() (lines page.Lines) {
 	lines.Add("Cause", p.Cause)
 	lines.Add("Impact", p.Impact)
 	lines.Add("Fix", p.Fix)
+	lines.Add("Or", p.ForPass)
 	also := p.Also
 	if p.alsoBesideTables != nil {
 		also = p.alsoBesideTables
@@ -83,43 +96,35 @@ func (p Problem) Lines() (lines page.Lines) {
 	return lines
 }
 
-// Describe puts a finding that did not pass into words. If it is given all problems of the run, which include f, a
-// recommended volume removes those too.
-func Describe(run *results.Run, f evaluate.Finding, problems ...evaluate.Finding) Problem {
+// Describe puts a finding into words, as if it were the only problem of a run.
+func Describe(run *results.Run, f evaluate.Finding) Problem {
+	return Describer(run, evaluate.Verdict{Findings: []evaluate.Finding{f}}).Describe(f)
+}
+
+// Describe puts one of the run's problems into words.
+func (r Builder) Describe(f evaluate.Finding) Problem {
+	run := r.Run
 	check := f.Check()
-	reason := reasons[f.Reason]
-	if f.Outcome == evaluate.NotMeasured && f.Reason == "" {
-		reason = notMeasured
-	}
-	if f.Reason == evaluate.RateUncertain {
-		reason.text = "The volume's rate varied or may include saved credit, so " + prose.FindingTitle(f) + " could also be " +
-			prose.FormatMetric(f.Metric(), f.Bound, f.Threshold.BaseUnit())
-	}
-	if f.Reason == evaluate.ReducedSize {
-		reason = explanation{evaluate.ReducedSizeEvidence(run), evaluate.ReducedSizeFix(run)}
-	}
-	cause := describeCause(run, f, problems)
+	reason := explainReason(run, f)
+	cause := r.describeCause(f)
 	p := Problem{
 		Claim: check.Problem(run, f), Subject: subjectOf(run),
 		Cause:  prose.Sentences(DescribeObservation(run, f), reason.text, cause.text),
 		Impact: check.Impact.Of(run, f),
-		Fix:    cmp.Or(cause.fix, reason.fix),
+		Fix:    cause.fix,
 	}
 	switch {
 	case f.IsThreshold() && !f.IsFault():
 		p.Claim = doubtAbout(run, f)
 		p.Impact = "That is unknown until a run decides this threshold"
-		if f.Reason == evaluate.TooFewSamples && run.StoppedEarly {
-			p.Fix = "use --fail-fast=false"
-		}
 	case f.IsThreshold() && f.Threshold.Custom:
 		p.Claim = evaluate.Claim{Predicate: fmt.Sprintf("does not meet your threshold %s", f.Threshold)}
 		p.Impact = cmp.Or(f.Threshold.Why, "Your own objective is not met")
 	}
 	var alternative string
 	if p.Fix == "" {
-		p.Fix, alternative = UsualFix(run, f, problems)
-		p.Removes = removedWith(run, f, problems)
+		p.Fix, alternative = r.usualFix(f, cmp.Or(reason.fix, evaluate.FixOf(run, f)))
+		p.Removes = idsOf(r.fixFor(f).Removes)
 	}
 	p.Impact = prose.Sentences(prose.Capitalize(p.Impact))
 	p.Remedy = prose.Sentences(prose.Capitalize(p.Fix))
@@ -135,17 +140,50 @@ func doubtAbout(run *results.Run, f evaluate.Finding) evaluate.Claim {
 	case f.Outcome == evaluate.Undecided, f.Threshold.Custom:
 		return Stating("it is unknown whether " + prose.FindingTitle(f) + " is within its threshold")
 	}
+	if run.Prediction != nil {
+		return Stating("it is unknown whether " + testedIn(run).Name + " can sustain the workload")
+	}
 	return Stating("this run does not show whether " + testedIn(run).Name + " can sustain the workload")
 }
 
 // explanation is a sentence on why a finding has its outcome, and the fix that this calls for. Either may be empty.
 type explanation struct{ text, fix string }
 
-var notMeasured = explanation{"It was not measured", "run the check with --verbose, to see why its step did not finish"}
+// explainReason returns why a finding has its outcome where its value does not show that, and the way to decide it.
+func explainReason(run *results.Run, f evaluate.Finding) explanation {
+	e := reasons[f.Reason]
+	switch {
+	case f.Outcome == evaluate.NotMeasured && f.Reason == "":
+		e = explanation{"It was not measured", "run the check with --verbose, to see why its step did not finish"}
+	case f.Reason == evaluate.RateUncertain:
+		e.text = "The volume's rate varied or may include saved credit, so " + prose.FindingTitle(f) + " could also be " +
+			prose.FormatMetric(f.Metric(), f.Bound, f.Threshold.BaseUnit())
+	case f.Reason == evaluate.ReducedSize:
+		e = explanation{evaluate.ReducedSizeEvidence(run), evaluate.ReducedSizeFix(run)}
+	}
+	lacksRounds := f.Outcome == evaluate.NotMeasured || f.Reason == evaluate.TooFewSamples || f.Reason == evaluate.MissingRounds
+	needsOwnRun := f.Reason == evaluate.RateUncertain || f.Reason == evaluate.UncountedRequests
+	switch {
+	case lacksRounds && run.StoppedEarly:
+		e.fix = "run the check again with --fail-fast=false"
+	case needsOwnRun && run.Prediction != nil:
+		e.fix = checkThisLoad
+	}
+	if f.Reason == evaluate.UncountedRequests && run.Prediction != nil {
+		e.text = "Messages share their fsyncs when a volume is busy, so the workload may need fewer"
+	}
+	return e
+}
+
+const checkThisLoad = "run a check of this load"
 
 // reasons explains the outcome of a threshold where its value does not.
 var reasons = map[evaluate.Reason]explanation{
-	evaluate.RateUncertain: {fix: "use a faster volume, or a longer --duration to measure this one more exactly"},
+	evaluate.RateUncertain:   {fix: "use a longer --duration to measure this volume more exactly"},
+	evaluate.OnlyInWorstCase: {"That is the worst case of the model, and a check often measures much less", checkThisLoad},
+	evaluate.Unmodeled:       {"The model does not cover that threshold", checkThisLoad},
+	evaluate.Unexplained:     {"That was under the checked load, and the model does not explain it", checkThisLoad},
+	evaluate.UnknownFsync:    {"That depends on the fsync latency, which is not published for this volume type", checkThisLoad},
 	evaluate.RateUnsettled: {
 		"The volume's rate did not settle, as happens while a cache fills or burst credits run out",
 		"use a longer --duration, or --profile soak",
@@ -166,7 +204,7 @@ var reasons = map[evaluate.Reason]explanation{
 	evaluate.Saturated: {"Requests queue even with a warm cache, so the wait may be far longer", "fix the overload first"},
 	evaluate.UncountedRequests: {
 		"The workload kept up, but no device shows how many IOPS it used. It either needs fewer, or has run on burst credits",
-		"use a volume with more IOPS, or if this one has no burst credits, raise the threshold on iops_share",
+		"raise the threshold on iops_share if this volume has no burst credits",
 	},
 	evaluate.OwnSaturation: {
 		"That happened while storebench saturated the volume, which may have caused it",
@@ -178,6 +216,8 @@ var reasons = map[evaluate.Reason]explanation{
 func DescribeObservation(run *results.Run, f evaluate.Finding) string {
 	evidence := f.Check().Evidence
 	switch {
+	case f.Reason == evaluate.UnknownFsync, f.Reason == evaluate.Unmodeled:
+		return "The threshold is " + f.Threshold.String()
 	case f.IsThreshold() && f.Value == nil:
 		return prose.FindingTitle(f) + " has no value"
 	case evidence != nil:

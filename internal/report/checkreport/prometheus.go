@@ -55,7 +55,7 @@ func (r Builder) addOutcomes(m *export.Metrics) {
 		}
 		s := report.OutcomeSample{Check: f.ID(), Scope: f.Scope, Outcome: r.OutcomeOf(f)}
 		if f.IsProblem() && s.Outcome != page.Skipped {
-			s.Problem = Describe(r.Run, f).Headline()
+			s.Problem = r.Describe(f).Headline()
 		}
 		s.AddTo(m)
 	}

@@ -106,6 +106,9 @@ func addSituationRow(p *page.Part, outcome page.CheckResult, used float64, remar
 // FormatSituation returns the cells of the amounts. Those of a throughput say whether it is for writes or for reads,
 // because the volume may have more of one.
 func FormatSituation(s capacity.Situation) (needs, has string) {
+	if s.Needs == 0 && s.Finding != nil {
+		return FormatProblem(*s.Finding)
+	}
 	if s.Needs == 0 {
 		return "", ""
 	}
@@ -162,7 +165,7 @@ func (r Builder) remarkOn(s capacity.Situation) string {
 	case f == nil:
 		return ""
 	case s.Kind == capacity.Failover:
-		return "election " + prose.FormatObserved(*f)
+		return "to elect leaders"
 	case !s.Kind.IsSteady() && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value:
 		return "may wait " + prose.FormatMetric(f.Metric(), f.Bound, units.Seconds)
 	case !s.Kind.IsSteady():

@@ -105,7 +105,7 @@ func (r Builder) Summary() SummaryJSON {
 		Labels:       run.Labels,
 		Server:       report.NATSServerOf(run),
 		Workload:     run.Workload,
-		Headroom:     capacity.HeadroomOf(run, v),
+		Headroom:     r.headroom(),
 		Demand:       v.Demand,
 		Recovery:     r.recovery,
 		ServerLoss:   r.ServerLoss,

@@ -23,9 +23,9 @@ import (
 
 // volumesBuilder builds the report of a check of several volumes.
 type volumesBuilder struct {
-	// Worst is the volume that decides the verdict, with the regression gate.
+	// Worst is the volume that decides the verdict, with the findings on the servers and the regression gate.
 	Worst Builder
-	// volumes has each volume in the user's order, without the gate.
+	// volumes has each volume in the user's order, without those.
 	volumes  []Builder
 	combined []evaluate.CombinedCapacity
 }
@@ -33,15 +33,25 @@ type volumesBuilder struct {
 // NewVolumesBuilder evaluates the volumes of a check.
 func NewVolumesBuilder(check *results.Check) volumesBuilder {
 	volumes := evaluate.Volumes(check)
-	worst := evaluate.Worst(volumes)
+	return volumesBuilderOf(evaluate.Worst(volumes), volumes)
+}
+
+// volumesBuilderOf is NewVolumesBuilder for volumes that have been evaluated, of which worst decides.
+func volumesBuilderOf(worst evaluate.Judged, volumes []evaluate.Judged) volumesBuilder {
 	r := volumesBuilder{
 		Worst:    BuilderOf(worst.Run, worst.Verdict),
-		combined: evaluate.CombinedCapacities(check),
+		combined: evaluate.CombinedCapacities(worst.Run.Whole()),
 	}
-	r.Worst.Situations = capacity.SituationsOf(volumes, r.combined)
+	r.Worst.Situations = capacity.SituationsOf(worst, volumes, r.combined)
 	for _, v := range volumes {
-		r.volumes = append(r.volumes, Builder{Run: v.Run.WithoutGate(), Verdict: v.Verdict})
+		one := Describer(v.Run.WithoutGate(), v.Verdict)
+		if v.Run == worst.Run { // that of the others decides nothing
+			one.headroom = r.Worst.headroom
+		}
+		r.volumes = append(r.volumes, one)
+		r.Worst.whole = r.Worst.whole.Adding(v.Verdict.WorseThan(r.Worst.whole)...)
 	}
+	r.Worst.fixes = lazyFixes(worst.Run, r.Worst.whole) // all servers get the same kind of volume
 	return r
 }
 
@@ -192,7 +202,7 @@ func (r volumesBuilder) lostEarly(f evaluate.Finding) bool {
 	return f.Outcome == evaluate.NotMeasured && r.Worst.Run.HasIncident(results.HostLost)
 }
 
-// checks returns those of every volume, and that of the regression gate.
+// checks returns those of every volume, and those of the servers and the regression gate.
 func (r volumesBuilder) checks() (checks []page.Check) {
 	for _, v := range r.volumes {
 		v.Verdict.Status = max(v.Verdict.Status, r.endedBy()) // see outcomeOf
@@ -202,17 +212,15 @@ func (r volumesBuilder) checks() (checks []page.Check) {
 			checks = append(checks, c)
 		}
 	}
-	isGate := func(f evaluate.Finding) bool { return f.Rule == evaluate.RuleRegression }
-	gateOnly := Builder{Run: r.Worst.Run, Verdict: evaluate.Verdict{Status: results.Pass}}
-	if i := slices.IndexFunc(r.Worst.Verdict.Findings, isGate); i >= 0 {
-		gateOnly.Verdict.Findings = r.Worst.Verdict.Findings[i : i+1]
-	}
-	return append(checks, gateOnly.checks()...)
+	others := slices.DeleteFunc(slices.Clone(r.Worst.Verdict.Findings), evaluate.Finding.AboutOneVolume)
+	ofWholeCheck := r.Worst
+	ofWholeCheck.Verdict = evaluate.Verdict{Status: results.Pass, Findings: others}
+	return append(checks, ofWholeCheck.checks()...)
 }
 
 // endedBy returns Fail if the failure of a volume may have ended the run on all of them, and otherwise Pass.
 func (r volumesBuilder) endedBy() results.Status {
-	if r.Worst.Verdict.Status == results.Fail {
+	if r.Worst.Verdict.StatusOf(evaluate.Finding.AboutOneVolume) == results.Fail {
 		return results.Fail
 	}
 	return results.Pass

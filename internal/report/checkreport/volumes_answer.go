@@ -27,14 +27,14 @@ func (r volumesBuilder) Answer() Problem {
 		return r.Worst.headlineProblem()
 	}
 	leading := r.Worst.LeadingFinding()
-	return r.headlineProblem().withOthers(leading, r.otherProblems(leading), len(r.volumes))
+	return r.Worst.withFixForPass(r.headlineProblem()).withOthers(leading, r.otherProblems(leading), len(r.volumes))
 }
 
 // otherProblems returns the problems of all volumes that the headline on leading does not cover, the worst first.
 func (r volumesBuilder) otherProblems(leading evaluate.Finding) []otherProblem {
 	_, blamesSharedLimit := r.describeSharedLimit(leading)
 	var covered evaluate.Finding
-	if blamesSharedLimit || r.allHave(leading) || !isAboutOneVolume(leading) {
+	if blamesSharedLimit || r.allHave(leading) || !leading.AboutOneVolume() {
 		covered = leading
 	}
 	others := r.Worst.otherProblems(leading)
@@ -58,12 +58,17 @@ func (r volumesBuilder) headlineProblem() Problem {
 	}
 	leading := r.Worst.LeadingFinding()
 	if shared, explains := r.describeSharedLimit(leading); explains {
-		shared.Impact = p.Impact
-		return shared
+		p.Claim = shared.Claim
+		p.Subject = shared.Subject
+		p.Cause = shared.Cause
+		p.Remedy = prose.Sentences(prose.Capitalize(describeFix(r.Worst.Run, r.Worst.fixFor(leading))))
+		p.Fix = p.Remedy
+		p.Removes = idsOf(r.Worst.fixFor(leading).Removes)
+		return p
 	}
 	name := r.Worst.Run.Name
 	switch {
-	case !isAboutOneVolume(leading):
+	case !leading.AboutOneVolume():
 		p.Subject = subject{"this set of volumes", "the set"}
 	case r.allHave(leading):
 		p.Subject = subject{"each of these volumes", "each"}
@@ -86,13 +91,13 @@ func (r volumesBuilder) allHave(f evaluate.Finding) bool {
 // describeSharedLimit describes a finding of the worst volume as the effect of a shared limit. It returns false unless
 // the volumes share one that is below what they require together.
 func (r volumesBuilder) describeSharedLimit(f evaluate.Finding) (_ Problem, explains bool) {
-	short := capacity.SharedShortages(r.Worst.Run, f, r.combined)
+	short := r.sharedShortages(f)
 	if len(short) == 0 {
 		return Problem{}, false
 	}
 	blamed := short
 	row := r.Worst.Situations.Of(f)
-	isOfRow := func(s capacity.SharedShortage) bool { return row != nil && s.Metric == row.Kind.Utilization() }
+	isOfRow := func(s evaluate.CombinedCapacity) bool { return row != nil && s.Metric == row.Kind.Utilization() }
 	if i := slices.IndexFunc(short, isOfRow); i >= 0 {
 		blamed = short[i : i+1]
 	}
@@ -113,8 +118,6 @@ func (r volumesBuilder) describeSharedLimit(f evaluate.Finding) (_ Problem, expl
 		Claim:   evaluate.Claim{Predicate: "share a limit, and have " + lack},
 		Subject: r.subjectOf(short[0].SharedBy),
 		Cause:   describeSharedCause(f, row, blamed[0]),
-		Fix:     r.describeSharedFix(f, short),
-		Removes: removedWith(r.Worst.Run, f, r.Worst.Verdict.Problems()),
 	}, true
 }
 
@@ -127,7 +130,7 @@ var situationPhrases = map[capacity.SituationKind]string{
 
 // describeSharedCause compares what volumes have together with their need, and with what one has alone. row is the
 // situation of f, or nil.
-func describeSharedCause(f evaluate.Finding, row *capacity.Situation, s capacity.SharedShortage) string {
+func describeSharedCause(f evaluate.Finding, row *capacity.Situation, s evaluate.CombinedCapacity) string {
 	factor := prose.FormatFactor(s.Shared.Together / s.Shared.Alone)
 	if row == nil || row.Has == 0 || row.Kind.Utilization() != s.Metric {
 		shared := fmt.Sprintf("Together they have only %s the %s of one alone", factor, limitWords[s.Metric].name)
@@ -141,18 +144,14 @@ func describeSharedCause(f evaluate.Finding, row *capacity.Situation, s capacity
 	return prose.Sentences(text)
 }
 
-// describeSharedFix returns what removes f, and the other problems of the worst volume that a faster one can remove.
-func (r volumesBuilder) describeSharedFix(f evaluate.Finding, short []capacity.SharedShortage) string {
-	var required, requiredOfEach []string
-	for _, s := range short {
-		required = append(required, prose.FormatCapacity(s.Metric, s.Required))
-		requiredOfEach = append(requiredOfEach, prose.FormatCapacity(s.Metric, s.RequiredAlone))
+// sharedShortages returns the shared limits that must rise to remove a finding of the worst volume.
+func (r volumesBuilder) sharedShortages(f evaluate.Finding) []evaluate.CombinedCapacity {
+	if !f.IsFault() || !f.IsThreshold() || f.Threshold.Custom || !f.Check().NeedsFasterVolume || !evaluate.DependsOnLoad(r.Worst.Run, f) {
+		return nil
 	}
-	rates := fmt.Sprintf("Give the backend %s, or each server its own disks with %s",
-		page.JoinNames(required), page.JoinNames(requiredOfEach))
-	run := r.Worst.Run
-	latencies, conditions := describeLatencies(capacity.FixFor(run, FixedTogether(run, f, r.Worst.Verdict.Problems())...))
-	return prose.Sentences(rates, prose.WithPrefix("Both need ", page.JoinNames(latencies)), prose.WithPrefix("Make sure that ", page.JoinNames(conditions)))
+	backend := r.Worst.fixFor(f).Backend
+	required := map[metrics.Metric]float64{metrics.IOPSUtilization: backend.IOPS, metrics.ThroughputUtilization: backend.Throughput}
+	return slices.DeleteFunc(slices.Clone(r.combined), func(c evaluate.CombinedCapacity) bool { return required[c.Metric] == 0 })
 }
 
 // subjectOf returns the subject of a sentence about the volumes with some names.

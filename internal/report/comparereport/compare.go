@@ -355,7 +355,7 @@ func (c comparisonBuilder) checks(headline string) []page.Check {
 		}
 		add(verdict, group, status)
 		for _, f := range candidate.Findings {
-			check := checkreport.Builder{Run: candidate.Worst.Run, Verdict: evaluate.Verdict{Status: status}}.CheckOf(f)
+			check := checkreport.Describer(candidate.Worst.Run, evaluate.Verdict{Status: status, Findings: candidate.Findings}).CheckOf(f)
 			check.Name = candidate.Name + ": " + check.Name
 			add(check, group, status)
 		}

@@ -1,10 +1,10 @@
 package planreport
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/report"
@@ -55,23 +55,31 @@ func (r Requirements) records() [][]string {
 			kind, csvAmount(a.IOPS, 1), csvAmount(a.Throughput, 1), csvAmount(a.Size, 1), strconv.FormatBool(r.SizeKnown),
 			csvAmount(a.FsyncLatency, 1e3), provisionField(v), strconv.Itoa(month),
 		}
-		records = append(records, append(fields, report.OriginFields(v.Name, nil, time.Time{})...))
+		rec := r.Today.Run.Whole().Recording()
+		origin := report.OriginFields(cmp.Or(r.Today.Run.VolumeName(), v.Name), rec.Labels, rec.Started)
+		records = append(records, append(fields, origin...))
 	}
 	var noVolume capacity.Volume
-	lastMonth := r.growth.Months
+	lastMonth := r.sizedMonth()
+	volumes := slices.Concat(r.With(capacity.Recommended), r.With(capacity.Alternative))
+	if r.Checked != nil {
+		add("measured", r.Volume, 0, noVolume)
+		add("checked", r.Checked.Amounts(), 0, noVolume)
+		volumes = nil
+	}
 	add("required", r.Amounts(), lastMonth, noVolume)
-	for _, v := range slices.Concat(r.With(capacity.Recommended), r.With(capacity.Alternative)) {
+	for _, v := range volumes {
 		add(string(v.Fit), capacity.Amounts{IOPS: v.IOPS, Throughput: v.Throughput, Size: float64(v.MinSize)}, lastMonth, v)
 	}
 	if f := r.Forecast; f != nil && f.RunsOut != nil {
-		add("runs_out", f.Volume, f.RunsOut.Month, capacity.Volume{Name: f.VolumeType})
+		add("runs_out", f.Volume, f.RunsOut.Month, capacity.Volume{Name: cmp.Or(r.request.Volume.Type.Name, r.First().Name)})
 	}
 	if c := r.ServerLoss; c != nil {
 		add("all_up", c.AllUp.Amounts, lastMonth, noVolume)
 		add("one_down", c.OneDown.Amounts, lastMonth, noVolume)
 		add("one_removed", c.OneRemoved.Amounts, lastMonth, noVolume)
 	}
-	if r.growth.PerMonth > 0 {
+	if r.request.Growth.PerMonth > 0 {
 		for _, m := range r.Forecast.ByMonth {
 			add("month", m.Amounts, m.Month, noVolume)
 		}

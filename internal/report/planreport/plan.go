@@ -1,4 +1,4 @@
-// Package planreport builds the reports of plan: on trials, on another load for a saved check, and on requirements.
+// Package planreport builds the reports of plan: on trials, and on the prediction for a load that has not run.
 package planreport
 
 import (
@@ -32,7 +32,7 @@ type planBuilder struct {
 func Of(plan *results.Plan) report.Report {
 	verdict, limits := capacity.OfPlan(plan)
 	check := checkreport.BuilderOf(&plan.Check, verdict)
-	r := planBuilder{check, plan, limits, capacity.ForecastOfPlan(plan, limits)}
+	r := planBuilder{check, plan, limits, capacity.ForecastOfPlan(plan, verdict, limits)}
 	p := r.Page()
 	p.Title = "Capacity report"
 	p.More = "For the check at your load, add -v."
@@ -76,7 +76,7 @@ func (r planBuilder) addAnswer(p *page.Page) {
 	sustainsYourLoad := c.Recommended != nil && c.Recommended.Factor >= 1
 	var limit, toGrow page.Lines
 	if sustainsYourLoad && above != nil && above.Bottleneck != nil {
-		bottleneck := checkreport.Describe(above.Run, *above.Bottleneck)
+		bottleneck := checkreport.Describer(above.Run, evaluate.Verdict{Findings: above.Findings}).Describe(*above.Bottleneck)
 		limit.Add("Limited by", prose.Sentences(bottleneck.Cause, "That was at "+prose.FormatRate(above.Rate), r.describeLimit(above)))
 		toGrow.Add("To grow", "For "+prose.FormatRate(above.Rate)+", "+prose.Uncapitalize(bottleneck.Fix))
 	} else if r.limitedByMachine() {
@@ -111,22 +111,12 @@ func (r planBuilder) assumedAtRecommended() []string {
 	return nil
 }
 
-// lifetime returns a line on when the volume runs out, or nothing for a constant load.
+// lifetime returns a line on when the verdict gets worse, or nothing for a constant load.
 func (r planBuilder) lifetime() (lines page.Lines) {
 	if r.forecast == nil {
 		return nil
 	}
-	text := "At a growth of " + describeGrowthRate(r.forecast.Growth) + ", " + prose.Uncapitalize(describeRunOut(r.forecast, "This volume"))
-	out := r.forecast.RunsOut
-	speedIsEstimated := r.forecast.MaxRate == 0
-	fillsFirst := out != nil && (out.Resource == capacity.Space || out.Resource == capacity.StorageLimit)
-	if speedIsEstimated && !fillsFirst {
-		text += " Above " + prose.FormatRate(r.Capacity.Recommended.Rate) + ", that is an estimate, with a margin."
-	}
-	if r.Run.Workload.HasUnboundedStream() {
-		text += " " + unknownSizeCaveat
-	}
-	lines.Add("Lasts", text)
+	lines.Add("Growth", "At "+describeGrowthRate(r.forecast.Growth)+", "+prose.Uncapitalize(describeForecast(r.forecast)))
 	return lines
 }
 
@@ -187,9 +177,6 @@ func (r planBuilder) describeMargin() string {
 	if passed == nil {
 		return ""
 	}
-	if r.Capacity.LimitedByModel {
-		return prose.FormatRate(passed.Rate) + " also passed a short trial, but the sizing model expects bursts that need more throughput."
-	}
 	if r.Capacity.RecommendedAtLeast {
 		return prose.FormatRate(passed.Rate) + " also passed a short trial, but the limit may be just above it."
 	}
@@ -249,7 +236,7 @@ func (r planBuilder) loadFigures() []page.Figure {
 func (r planBuilder) parts() []page.Part {
 	if len(r.Capacity.Trials) < 2 {
 		search := []page.Part{r.syncPart(), page.BulletList("Notes on the search", r.plan.Notes...)}
-		return slices.Concat(r.SummaryParts(), growthParts(r.forecast), search, r.DetailParts())
+		return slices.Concat(r.SummaryParts(), growthParts(r.forecast, "volume"), search, r.DetailParts())
 	}
 	var problems []checkreport.ProblemRow
 	for _, f := range r.ProblemFindings() {
@@ -266,7 +253,7 @@ func (r planBuilder) parts() []page.Part {
 	latencies := r.LatencyPart()
 	latencies.Title += " at your load"
 	latencies.Charts = r.MainCharts()
-	return slices.Concat(growthParts(r.forecast), search, page.Fold(latencies), r.DetailParts())
+	return slices.Concat(growthParts(r.forecast, "volume"), search, page.Fold(latencies), r.DetailParts())
 }
 
 // trialDuration formats the time for which each trial ran its workload. The plan must have a trial.

@@ -6,38 +6,36 @@ import (
 	"slices"
 
 	"storebench/internal/profiles"
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report"
 	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
-	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/volumetype"
 	"storebench/internal/text/units"
 	"storebench/internal/upstream"
 )
 
-// Requirements is the report of what a workload needs from a volume. It is calculated, not measured: the
-// IOPS, throughput, size and fsync latency, and the cloud volume types that provide them.
+// Requirements is the report of a load that has not run: its predicted verdict, and the IOPS, throughput, size and fsync
+// latency that it needs, with the cloud volume types that provide them.
 type Requirements struct {
 	capacity.Outlook
+	checkreport.Problem
 	// Server is set if the workload was read from one server of a cluster, and is its name.
 	Server string `json:"server,omitempty"`
 	// Reasons explain each required amount in plain words.
 	Reasons []string `json:"reasons"`
 	// Warning is set if the streams exceed max_file_store, an account's max_file or max_ha_assets.
 	Warning string `json:"warning,omitempty"`
-	// Incomplete is set if the requirements may be too low, and names the reason and the fix; see evaluate.Missing.
-	Incomplete string `json:"incomplete,omitempty"`
 	// Assumptions are those that decide the requirements. The way to change one is in its text, or else in Notes.
 	Assumptions []string `json:"assumptions"`
 	Notes       []string `json:"notes"`
 
-	today  workload.Workload
-	growth results.Growth
-	given  capacity.GivenVolume
+	request    capacity.Request
+	prediction checkreport.Prediction
+	// givenAssumptions are those of the Assumptions that Assume has added.
+	givenAssumptions []string
 	// sizeAssumptions are those of the Assumptions that state the size of a stream group.
 	sizeAssumptions []string
 	// inputNotes are those of the Notes that describe where the workload came from.
@@ -50,16 +48,12 @@ func NewRequirements(req capacity.Request, notes []string) (Requirements, error)
 	if err != nil {
 		return Requirements{}, err
 	}
-	r := Requirements{Outlook: outlook, today: req.Workload, growth: req.Growth, given: req.Volume, inputNotes: notes}
+	r := Requirements{Outlook: outlook, request: req, prediction: checkreport.OfPrediction(outlook.Today), inputNotes: notes}
+	r.Problem = r.prediction.Problem
 	w := r.Workload
-	r.Warning = checkreport.StorageWarning(w)
-	if r.Warning != "" && req.Growth.Months > 0 {
-		r.Warning = fmt.Sprintf("In month %d, %s", req.Growth.Months, prose.Uncapitalize(r.Warning))
-	}
-	r.Warning = prose.Sentences(r.Warning, checkreport.DescribeTooManyAssets(r.TooManyAssets))
-	if r.Missing.Any() {
-		e := checkreport.DescribeMissing(r.Missing, w)
-		r.Incomplete = "These requirements may be too low. " + e.Cause + " " + e.Fix
+	r.Warning = checkreport.LimitsWarning(w)
+	if r.Warning != "" && r.sizedMonth() > 0 {
+		r.Warning = fmt.Sprintf("In month %d, %s", r.sizedMonth(), prose.Uncapitalize(r.Warning))
 	}
 	r.Reasons = r.explain(req.Thresholds)
 	var hints []string
@@ -76,28 +70,18 @@ func NewRequirements(req capacity.Request, notes []string) (Requirements, error)
 // Assume adds assumptions about the workload, before those of the model.
 func (r *Requirements) Assume(assumptions ...string) {
 	r.Assumptions = slices.Concat(assumptions, r.Assumptions)
+	r.givenAssumptions = slices.Concat(assumptions, r.givenAssumptions)
 }
 
 // AssumeObservedLoad adds the assumption of a workload whose rates come from --workload-from.
 func (r *Requirements) AssumeObservedLoad() {
-	w := r.today.Whole()
+	w := r.request.Workload.Whole()
 	r.Assume(fmt.Sprintf("the observed load of %s is also the peak", prose.FormatRate(w.Rate())))
 	r.Notes = append(r.Notes, "for another load than the observed one, set "+prose.SettingName(w, "rate"))
 }
 
 // modelNotes returns what the requirements leave out.
 func (r Requirements) modelNotes() (notes []string) {
-	restart := r.Recovery.Restart
-	switch {
-	case exceededThreshold(restart, metrics.CrashRecovery) != nil:
-		notes = append(notes, "check will warn of the slow start after a crash")
-	case exceededThreshold(restart, metrics.ReplacementTime) != nil:
-		notes = append(notes, "check will warn of the slow replacement")
-	}
-	if r.ForSyncWarning > 0 {
-		notes = append(notes, "check may warn that the periodic sync can block the busiest stream for seconds, which is rare; "+
-			"more streams, a shorter sync_interval or "+prose.FormatValue(r.ForSyncWarning, units.BytesPerSecond)+" avoid that")
-	}
 	notes = append(notes, checkreport.PlacementNotes(r.ServerLoss)...)
 	if r.Demand.RandomReads > 0 {
 		notes = append(notes, "each stream loads one block at a time, so it may not reach the throughput of a fast volume")
@@ -111,12 +95,21 @@ func (r Requirements) modelNotes() (notes []string) {
 
 // Report returns the report of the requirements.
 func (r Requirements) Report() report.Report {
-	report := report.OfPage(r.page(), r.summary(), r.Status)
-	if r.Warns { // --fail-on warn must see that behind a verdict of incomplete
-		report.Checks = append(report.Checks, page.Check{Group: report.Title, Name: "runs out", Outcome: page.Warned})
+	result := report.Report{Page: r.page(), Summary: r.summary(), Records: r.records()}
+	if r.Checked != nil {
+		result.Metrics = checkreport.VerdictMetrics("what-if", r.Today.Run.Whole().Recording(), checkreport.SummaryJSON{Verdict: r.Status})
+		result.Metrics.Add(report.RequiredIOPSGauge, nil, &r.IOPS.Required)
+		result.Metrics.Add(report.RequiredThroughputGauge, nil, &r.Throughput.Required)
 	}
-	report.Records = r.records()
-	return report
+	return result
+}
+
+// sizedMonth returns the month that the requirements are for.
+func (r Requirements) sizedMonth() int {
+	if r.Checked != nil {
+		return 0
+	}
+	return r.request.Growth.Months
 }
 
 // summary returns r for JSON. If the size of a stream is unknown, it omits the figures that follow from the size,
@@ -125,13 +118,17 @@ func (r Requirements) summary() Requirements {
 	if r.SizeKnown {
 		return r
 	}
+	if r.Recovery != nil {
+		recovery := *r.Recovery
+		recovery.AfterCrash = 0
+		recovery.Pod.FailureThreshold = 0
+		r.Recovery = &recovery
+	}
 	omitRecovery := func(restart *capacity.Restart) {
 		restart.CrashRecovery = 0
 		restart.FailureThreshold = 0
 	}
 	omitRecovery(&r.Restart)
-	r.Recovery.AfterCrash = 0
-	r.Recovery.Pod.FailureThreshold = 0
 	r.Volumes = slices.Clone(r.Volumes)
 	for i := range r.Volumes {
 		omitRecovery(&r.Volumes[i].Restart)
@@ -184,7 +181,7 @@ func explainRequirement(
 // caveat returns what every reader of the requirements must know about their basis.
 func (r Requirements) caveat() string {
 	var growth string
-	if r.growth.PerMonth == 0 {
+	if r.request.Growth.PerMonth == 0 {
 		growth = "They are for a constant load; --growth plans for a rising one"
 	}
 	return prose.Sentences(
@@ -193,10 +190,19 @@ func (r Requirements) caveat() string {
 		"--instance-type adds the disk limits of your machines. No cloud volume was tested, so run a check on yours, with the same workload")
 }
 
-// page lays out the requirements. What decides them is always on the screen, and the assumptions fill the rest.
+// page lays out the report. What decides the verdict is always on the screen, and the assumptions fill the rest.
 func (r Requirements) page() page.Page {
-	p := page.Page{Title: "Volume requirements", Scope: r.scope(), Figures: r.figures(), Parts: r.parts()}
-	r.addAnswer(&p)
+	p := page.Page{Status: r.Status.String(), Checks: r.checks()}
+	p.Answer, p.Brief = r.answer()
+	if r.Checked != nil {
+		r.layOutSaved(&p)
+		return p
+	}
+	p.Title = "Volume requirements"
+	p.Scope = r.scope()
+	p.Figures = r.figures()
+	p.Parts = r.parts()
+	r.addRequirements(&p)
 	r.addAssumptions(&p)
 	return p
 }
@@ -204,18 +210,18 @@ func (r Requirements) page() page.Page {
 // scope returns the workload. The details have it in full.
 func (r Requirements) scope() (lines page.Lines) {
 	const maxGroups = 3
-	switch c := r.today.Cluster; {
+	switch c := r.request.Workload.Cluster; {
 	case c != nil:
 		lines.Add("Cluster", page.JoinNonEmpty(units.Plural(c.ClusterSize(), "server"),
 			units.Plural(c.StreamCount(), "stream"), units.Plural(c.ConsumerCount(), "consumer"), prose.FormatRate(c.Rate())))
-	case len(r.today.Streams) > maxGroups:
-		lines = prose.WorkloadSummary(r.today)
+	case len(r.request.Workload.Streams) > maxGroups:
+		lines = prose.WorkloadSummary(r.request.Workload)
 	default:
-		lines = prose.WorkloadLines(r.today)
+		lines = prose.WorkloadLines(r.request.Workload)
 	}
-	if f := r.Forecast; r.growth.PerMonth > 0 {
+	if f := r.Forecast; r.request.Growth.PerMonth > 0 {
 		lines.Add("Growth", fmt.Sprintf("the load rises by %s, to %s in month %d",
-			describeGrowthRate(r.growth), prose.FormatRate(f.ByMonth[f.Months].Rate), f.Months))
+			describeGrowthRate(r.request.Growth), prose.FormatRate(f.ByMonth[f.Months].Rate), f.Months))
 	}
 	if r.ServerLoss == nil || r.Workload.Server.Version != "" {
 		lines.Add("Server", r.describeSettings())
@@ -233,10 +239,10 @@ func (r Requirements) describeSettings() string {
 // parts returns the needs and the volumes that meet them, and then the reasons and the details.
 func (r Requirements) parts() []page.Part {
 	recommended := r.volumesTable("Cloud volumes (untested)", r.With(capacity.Recommended))
-	if r.given.Size > 0 { // the user has chosen
+	if r.request.Volume.Size > 0 { // the user has chosen
 		recommended.Visibility = page.Verbose
 	}
-	growth := growthPartsOf(r.Forecast, r.forecastVolume())
+	growth := growthParts(r.Forecast, r.volumeName())
 	for i, part := range growth {
 		if part.Visibility == page.FoldedOnPages {
 			growth[i].Visibility = page.Folded
@@ -245,12 +251,12 @@ func (r Requirements) parts() []page.Part {
 	why := page.BulletList("Why", r.Reasons...)
 	why.Footnote = r.caveat()
 	why.Visibility = page.Verbose
-	serverLoss := checkreport.ServerLossPart(r.ServerLoss, r.growth)
+	serverLoss := checkreport.ServerLossPart(r.ServerLoss, r.request.Growth)
 	serverLoss.Footnote = prose.Sentences(serverLoss.Footnote, r.describeRemovedRedundancy())
 	serverLoss.Lines.Add("Placement", checkreport.DescribePlacement(r.ServerLoss))
 	serverLoss.Lines.Add("Lost server", prose.Sentences(checkreport.DescribeServerLoss(r.ServerLoss), r.describeLostRedundancy()))
 	serverLoss.Visibility = page.Verbose
-	input := page.Part{Title: "Workload and settings", Lines: prose.WorkloadLines(r.today)}
+	input := page.Part{Title: "Workload and settings", Lines: prose.WorkloadLines(r.request.Workload)}
 	input.Lines.Add("Server", r.describeSettings())
 	return slices.Concat(
 		[]page.Part{r.overviewPart(), recommended}, growth, []page.Part{why, serverLoss},
@@ -258,46 +264,34 @@ func (r Requirements) parts() []page.Part {
 			page.BulletList("Warnings", r.Warning),
 			page.BulletList("All assumptions", r.Assumptions...),
 			page.BulletList("Notes", r.Notes...),
+			r.prediction.Situations,
+			r.prediction.AllChecks,
 			r.needsPart(),
 			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 			r.unsuitablePart(),
-			checkreport.RecoveryPart(&r.Recovery, r.recoveryVolume()),
+			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()),
 			r.restartPart(),
 			input,
 		))
 }
 
-// addAnswer sets the answer of the page: what to buy, and then what could make that wrong.
-func (r Requirements) addAnswer(p *page.Page) {
-	if label, text := r.describeVerdict(); text != "" {
-		p.Status = r.Status.String()
-		p.Answer.Add(label, text)
-		p.Answer.Add("Required", r.headline())
-	} else {
-		p.Answer.Add("REQUIRED", r.headline())
-	}
-	p.Answer.Add("INCOMPLETE", r.Incomplete)
-	p.Answer.Add("Limit", checkreport.DescribeLimitsToRaise(r.Workload, r.TooManyAssets))
-	p.Answer.Add("Warning", prose.Sentences(prose.Capitalize(checkreport.UnlimitedGrowthNote(r.Workload))))
-	p.Answer.Add("Warning", r.describeLowMemory())
-	if !r.Unjudged || r.Status == results.Fail { // otherwise the verdict names them
-		p.Answer.Add("Warning", r.describeUnmodeled())
-	}
-	p.Answer.Add("Instance", r.describeInstance())
-	p.Answer.Add("Cloud", r.describeNoVolume())
-	p.Answer.Add("Elections", r.describeElections())
-	p.Brief = append(slices.Clone(p.Answer[1:]), prose.SentenceLines("Assumes", r.mainAssumptions())...)
+// addRequirements adds to the answer what to buy, and then what could make that wrong.
+func (r Requirements) addRequirements(p *page.Page) {
+	// The figures need the room more than the general effects of a problem do.
+	p.Answer = slices.DeleteFunc(p.Answer, func(l page.Line) bool { return l.Name == "Impact" || l.Name == "Expect" })
+	var lines page.Lines
+	lines.Add("Usable", r.describeUsable())
+	lines.Add("Required", r.headline())
+	lines.Add("Warning", prose.Sentences(prose.Capitalize(checkreport.UnlimitedGrowthNote(r.Workload))))
+	lines.Add("Warning", r.describeThresholds())
+	lines.Add("Instance", r.describeInstance())
+	lines.Add("Cloud", r.describeNoVolume())
+	lines.Add("Elections", r.describeElections())
+	p.Brief = slices.Concat(p.Brief, lines, prose.SentenceLines("Assumes", r.mainAssumptions()))
 
-	p.Answer.Add("Layout", checkreport.SummarizePlacement(r.ServerLoss))
-	p.Answer = append(p.Answer, prose.SentenceLines("Risks", r.risks())...)
-}
-
-// risks returns what a failure does to servers with the required volumes.
-func (r Requirements) risks() []string {
-	return prose.Unique([]string{
-		checkreport.SummarizeServerLoss(r.ServerLoss), checkreport.SummarizeRecovery(&r.Recovery, results.PassPromise.Ack), r.describeSlowRecovery(),
-		r.describeSlowWarmup(),
-	})
+	lines.Add("Layout", checkreport.SummarizePlacement(r.ServerLoss))
+	risks := prose.Unique([]string{checkreport.SummarizeServerLoss(r.ServerLoss), r.describeSlowRecovery()})
+	p.Answer = slices.Concat(p.Answer, lines, prose.SentenceLines("Risks", risks), prose.SentenceLines("Assumes", r.volumeAssumptions()))
 }
 
 // addAssumptions adds the main assumptions and then the notes, as far as they fit on the screen. It adds
@@ -355,8 +349,8 @@ func (r Requirements) knownSize() capacity.Requirement {
 // headline returns the required amounts, and the server that they are for.
 func (r Requirements) headline() string {
 	text := "A volume with " + prose.DescribeAmounts(r.Amounts()) + ", on " + r.describeServers() + "."
-	if r.growth.PerMonth > 0 {
-		text = fmt.Sprintf("For month %d, %s", r.growth.Months, prose.Uncapitalize(text))
+	if r.request.Growth.PerMonth > 0 {
+		text = fmt.Sprintf("For month %d, %s", r.request.Growth.Months, prose.Uncapitalize(text))
 	}
 	switch {
 	case r.SizeKnown:
@@ -366,7 +360,9 @@ func (r Requirements) headline() string {
 	default:
 		text += " The size is unknown."
 	}
-	text += prose.WithPrefix(" ", r.describeLifetime())
+	if memory := r.Recommended.MemoryLimit; memory > r.Usable.MemoryLimit {
+		text += " That takes " + prose.FormatBytes(int64(memory)) + " of memory."
+	}
 	maySpread := r.hasR1Streams() && r.Workload.StreamCount() > 1 && r.Server == "" && r.ServerLoss == nil && r.Workload.Servers == 0
 	if maySpread {
 		text += " If the streams are spread over a cluster, give its size with --servers."

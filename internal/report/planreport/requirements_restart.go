@@ -5,21 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"storebench/internal/profiles"
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
-
-// restartVolumes returns the recommended volumes, followed by one with exactly the required IOPS and
-// throughput.
-func (r Requirements) restartVolumes() []capacity.Volume {
-	minimal := capacity.Volume{Title: "a volume with just the required rates", Restart: r.Restart}
-	return append(r.With(capacity.Recommended), minimal)
-}
 
 // restartFootnote explains the columns of restartPart.
 func (r Requirements) restartFootnote() string {
@@ -28,7 +19,7 @@ func (r Requirements) restartFootnote() string {
 		sentences = append(sentences,
 			"After a crash they are the worst case, in which no stream was idle and all are read in full.",
 			fmt.Sprintf("failureThreshold is for a startup probe every %d s, and allows twice the longest time "+
-				"(container.merge.startupProbe in the Helm chart, default %d).",
+				"(the Helm chart's default is %d).",
 				evaluate.ProbePeriodSeconds, evaluate.DefaultFailureThreshold))
 	} else {
 		sentences = append(sentences, "Recovery after a crash reads up to the whole store, so it depends on the size.")
@@ -86,7 +77,7 @@ const maxProbedRecovery = 6 * prose.SecondsPerHour
 // default startup probe allows for every start, or if the size of the store is unknown.
 func (r Requirements) describeSlowRecovery() string {
 	periods := r.Recovery.Pod.FailureThreshold
-	if !r.coversStore() || periods == evaluate.DefaultFailureThreshold {
+	if !r.coversStore() || periods == evaluate.DefaultFailureThreshold || r.isAnswered() {
 		return ""
 	}
 	advice := "allow " + units.FormatEstimate(float64(periods*evaluate.ProbePeriodSeconds)) + " for a start"
@@ -96,38 +87,15 @@ func (r Requirements) describeSlowRecovery() string {
 	if r.Recovery.AfterCrash > maxProbedRecovery {
 		advice = "store less on each server"
 	}
-	name := r.recoveryVolume()
-	if r.given.Size > 0 && !r.given.HasFixedRates() && r.First().Name != "" { // the user's volume may be slower
-		name = "the recommended " + name
-	}
-	text := fmt.Sprintf("After a crash, a server takes up to %s to start on %s: %s.",
-		units.FormatEstimate(r.Recovery.AfterCrash), name, advice)
+	text := fmt.Sprintf("After a crash, a server takes up to %s to start on the %s: %s.",
+		units.FormatEstimate(r.Recovery.AfterCrash), r.volumeName(), advice)
 	if !r.SizeKnown {
 		text += " The streams of unknown size add to this."
 	}
 	return text
 }
 
-// describeSlowWarmup states the warm-up on the first volume on which clients would time out, or returns "".
-func (r Requirements) describeSlowWarmup() string {
-	for _, v := range r.restartVolumes() {
-		t := exceededThreshold(v.Restart, metrics.WarmupWait)
-		if t == nil {
-			continue
-		}
-		return fmt.Sprintf("After a reboot, gets and puts wait up to %s on %s, and time out. "+
-			"Read the store's files before the start, or use a volume with %s.",
-			units.FormatEstimate(v.Restart.Warmup.MaxWait), prose.VolumeName(v),
-			prose.FormatValue(r.ForWarmup, units.BytesPerSecond))
-	}
-	return ""
-}
-
-// exceededThreshold returns a threshold on a metric that the restart exceeds, or nil.
-func exceededThreshold(restart capacity.Restart, metric metrics.Metric) *profiles.Threshold {
-	i := slices.IndexFunc(restart.Exceeded, func(t profiles.Threshold) bool { return t.Metric == metric })
-	if i < 0 {
-		return nil
-	}
-	return &restart.Exceeded[i]
+// isAnswered reports whether the answer already has a slow restart, at the load of the requirements.
+func (r Requirements) isAnswered() bool {
+	return r.sizedMonth() == 0 && slices.ContainsFunc(r.Today.Verdict.Problems(), evaluate.Finding.AboutColdStart)
 }

@@ -25,8 +25,7 @@ func (r Requirements) describeInstance() string {
 	if short == nil {
 		return sustains + ", which suffices."
 	}
-	return fmt.Sprintf("%s, so no volume reaches the required %s on it. Choose a larger instance type.",
-		sustains, prose.QuantityUnits[short.Quantity].Amount(short.Required))
+	return fmt.Sprintf("%s, so no volume reaches the required %s on it.", sustains, prose.QuantityUnits[short.Quantity].Amount(short.Required))
 }
 
 // onInstance returns a suffix such as " on t3.medium", or "" without an instance type.
@@ -35,17 +34,6 @@ func (r Requirements) onInstance() string {
 		return ""
 	}
 	return " on " + r.Instance.Name
-}
-
-// instanceRunsOut reports whether the forecast ends at a limit of the instance, rather than at one of the volume.
-func (r Requirements) instanceRunsOut() bool {
-	f := r.Forecast
-	if r.Instance == nil || f == nil || f.RunsOut == nil {
-		return false
-	}
-	limitsIOPS := f.RunsOut.Resource == capacity.IOPS && f.Volume.IOPS == r.Instance.IOPS
-	limitsThroughput := f.RunsOut.Resource == capacity.Throughput && f.Volume.Throughput == r.Instance.Throughput
-	return limitsIOPS || limitsThroughput
 }
 
 // describeNoVolume returns why no cloud volume meets the requirements. It returns "" if one does, or would on a larger
@@ -83,11 +71,8 @@ func (r Requirements) volumesTable(title string, volumes []capacity.Volume) page
 	var legend []string
 	for _, v := range volumes {
 		unit := prose.QuantityUnits[volumetype.IOPS]
-		iops, iopsLegend := volumeRateCell(
-			v.ProvisionIOPS, unit.Number(math.Floor(v.IOPS)), unit.Number(math.Floor(v.BurstIOPS)))
-		unit = throughputUnit(v)
-		throughput, throughputLegend := volumeRateCell(
-			v.ProvisionThroughput, unit.Amount(v.Throughput), unit.Number(v.BurstThroughput))
+		iops, iopsLegend := volumeRateCell(v.ProvisionIOPS, unit.Number(math.Floor(v.IOPS)))
+		throughput, throughputLegend := volumeRateCell(v.ProvisionThroughput, throughputUnit(v).Amount(v.Throughput))
 		p.Rows = append(p.Rows, []string{prose.VolumeName(v), r.describeSize(v), iops, throughput})
 		legend = append(legend, iopsLegend, throughputLegend)
 	}
@@ -114,15 +99,11 @@ func (r Requirements) looksTooSlow(v capacity.Volume) bool {
 
 // volumeRateCell formats the IOPS or the throughput of a volume. legend explains the cell's mark, and is
 // empty if the cell has none.
-func volumeRateCell(mustProvision bool, sustained, burst string) (cell, legend string) {
-	reliesOnBurst := burst != prose.Missing
-	switch {
-	case mustProvision:
-		return sustained + "*", "* Provision this value, at extra cost."
-	case reliesOnBurst:
-		return prose.WithDetail(sustained, burst), "In parentheses: a burst that the volume relies on."
+func volumeRateCell(mustProvision bool, rate string) (cell, legend string) {
+	if mustProvision {
+		return rate + "*", "* Provision this value, at extra cost."
 	}
-	return sustained, ""
+	return rate, ""
 }
 
 // describeSize returns the size of a recommended volume. If the store's size is unknown, it returns the minimum size at

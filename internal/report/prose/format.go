@@ -252,7 +252,13 @@ func SentenceLines(heading string, texts []string) (lines page.Lines) {
 }
 
 // StatusLabel returns a verdict in capitals, such as PASS.
-func StatusLabel(s results.Status) string { return strings.ToUpper(s.String()) }
+// A run that lacks evidence has the same word and exit code as any other without an answer.
+func StatusLabel(s results.Status) string {
+	if s == results.Incomplete {
+		s = results.Inconclusive
+	}
+	return strings.ToUpper(s.String())
+}
 
 // Unique returns the first occurrence of each element, in order, without zero values such as "". The result
 // is never nil, so JSON encodes it as a list.

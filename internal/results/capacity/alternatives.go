@@ -31,9 +31,7 @@ type Alternatives struct {
 
 // alternativesOf returns the alternatives of w, which has the requirements asGiven.
 func alternativesOf(w workload.Workload, thresholds []profiles.Threshold, asGiven Requirements) (a Alternatives) {
-	require := func(load workload.Workload, volume Supply) *Amounts {
-		return new(sizingOn(volume, load, thresholds).requirements().Amounts())
-	}
+	require := func(load workload.Workload) *Amounts { return new(Require(load, thresholds).Amounts()) }
 	beyondMargin := func(other *Amounts) *Amounts {
 		if other.Throughput <= workload.Margin*asGiven.Throughput.Required {
 			return nil
@@ -43,12 +41,12 @@ func alternativesOf(w workload.Workload, thresholds []profiles.Threshold, asGive
 	withMemory := func(bytes float64) *Amounts {
 		other := w
 		other.Server.Memory = units.Size(bytes)
-		return require(other, Supply{})
+		return require(other)
 	}
-	a.Lagging = beyondMargin(require(withLag(w), Supply{}))
-	a.LongQueue = beyondMargin(require(w, Supply{longQueue: true}))
+	a.Lagging = beyondMargin(require(withLag(w)))
+	a.LongQueue = beyondMargin(new(newSizing(w, thresholds).withLongQueue(workload.WritebackAge).requirements().Amounts()))
 	if unfiltered, matters := WithoutFilters(w); matters {
-		a.Unfiltered = require(unfiltered, Supply{})
+		a.Unfiltered = require(unfiltered)
 	}
 
 	const noCache = 1 // byte of memory, since 0 means unknown

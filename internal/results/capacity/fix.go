@@ -1,6 +1,10 @@
 package capacity
 
+// This file finds what must change to remove the problems of a run. It sizes the change with a margin, and then has package
+// evaluate judge the run with that change, so that a Fix promises only what a check would say.
+
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -12,99 +16,274 @@ import (
 	"storebench/internal/text/units"
 )
 
-// Fix is the volume that would remove some findings of a run, for one server.
+// Fix is what must change for each server. An amount that can stay as it is has the value 0.
 type Fix struct {
-	Required Requirements
-	// HasRates reports that the tested volume already has the required IOPS and throughput.
-	HasRates bool
-	// MedianFsync is the highest latency that suffices, in seconds. It is 0 if the tested volume has that, unless
-	// the volume lacks the rates and messages wait for fsyncs.
-	MedianFsync float64
-	// HasMedianFsync reports that the tested volume already has that latency.
-	HasMedianFsync bool
+	// Verdict is the prediction for the servers after the change.
+	Verdict results.Status
+	// Volume is what a server's own volume must have, and Instance what its machine must allow.
+	Volume   Amounts
+	Instance Amounts
+	// Backend is what volumes that share a limit must have together. It is an alternative to the rates of Volume.
+	Backend Amounts
+	MemorySettings
+	// Throttle reports that the device's writeback throttling must be turned on.
+	Throttle bool
+
 	// Unmodeled are the findings that these figures do not remove, so the volume must also meet their thresholds.
 	Unmodeled []evaluate.Finding
-	// Cloud is the vendor that the user is known to be on, or "". Volume is its recommended type, or nil if none suffices.
-	Cloud  string
-	Volume *Volume
+	// Settings are the findings on limits in nats.conf, which must be raised.
+	Settings []evaluate.Finding
+	// Removes has all problems that the change is for.
+	Removes []evaluate.Finding
+
+	// Cloud is the vendor that the user is known to be on, or "". Product is its recommended type, or nil if none suffices.
+	Cloud   string
+	Product *Volume
 	// IsTestedType reports that the tested volume is of that type and large enough, so it should have sufficed.
 	IsTestedType bool
-	// Throttled reports that all this assumes writeback throttling, which the tested device has turned off.
-	Throttled bool
 }
 
-// FixFor returns the volume on which a run would pass its thresholds. That includes the thresholds of the findings, even
-// if the requirements usually leave them out because they are about a rare event.
-func FixFor(run *results.Run, findings ...evaluate.Finding) Fix {
-	fix := cheaperFix(run, thresholdsToFix(run, findings...))
-	fix.MedianFsync = medianFsyncFor(run, fix, findings)
-	measured, _ := measuredVolumeOf(run) // a latency that was not measured is 0
-	fix.HasMedianFsync = measured.fsyncSeconds > 0 && measured.fsyncSeconds <= fix.MedianFsync
-	for _, f := range findings {
-		if f.IsThreshold() && !fix.removes(f) {
+// IsEmpty reports whether nothing must change.
+func (fix Fix) IsEmpty() bool {
+	return !fix.changesSpeed() && fix.Volume.Size == 0 && fix.MemorySettings == MemorySettings{} && !fix.Throttle && fix.Settings == nil
+}
+
+func (fix Fix) changesSpeed() bool {
+	rates := fix.Volume.IOPS + fix.Volume.Throughput + fix.Instance.IOPS + fix.Instance.Throughput + fix.Backend.IOPS + fix.Backend.Throughput
+	return rates > 0 || fix.Volume.FsyncLatency > 0 || fix.Unmodeled != nil
+}
+
+// IsFixable reports whether a Fix can remove a problem of a run.
+func IsFixable(run *results.Run, f evaluate.Finding) bool {
+	switch {
+	case run.ChecksCluster():
+		return false
+	case f.Check().Kind == evaluate.Fit:
+		return true
+	case f.AboutColdStart(): // a restart may take too long for the CPUs alone
+		return f.IsFault() && canShorten(run, *f.Threshold)
+	}
+	mayBeShort := slices.Contains([]evaluate.Reason{evaluate.RateUncertain, evaluate.UncountedRequests, evaluate.OnlyInWorstCase}, f.Reason)
+	return (f.IsFault() || mayBeShort) && evaluate.NeedsFasterVolume(run, f)
+}
+
+// canShorten reports whether a faster volume lets a restart meet a threshold.
+func canShorten(run *results.Run, t profiles.Threshold) bool {
+	t.Custom = true // or else it is tolerated
+	return newSizing(run.Workload, []profiles.Threshold{t}).checkStartupGoals() == nil
+}
+
+// FixesFor returns the least change that removes the worst problems of a verdict, and the one that removes all that it can.
+// Either may be empty. The first leaves out slow restarts, unless the user has a threshold on them, because it is usually cheaper
+// to allow for those.
+func FixesFor(run *results.Run, v evaluate.Verdict) (least, whole Fix) {
+	all := filter(v.Problems(), func(f evaluate.Finding) bool { return IsFixable(run, f) })
+	worst := filter(all, func(f evaluate.Finding) bool { return f.Outcome.Status() > results.Warn })
+	if len(worst) == 0 {
+		worst = filter(all, func(f evaluate.Finding) bool { return !f.AboutColdStart() })
+	}
+	least = fixFor(run, v, worst)
+	if len(worst) == len(all) && least.Verdict == results.Pass {
+		return least, least
+	}
+	// A cheap change may bring a warning that the run did not get as far as, so the whole one is sized for every threshold.
+	return least, newFixer(run, v, all, profiles.LevelWarn).fix()
+}
+
+// fixFor returns the change that removes some problems of a verdict, and causes none of the same status.
+func fixFor(run *results.Run, v evaluate.Verdict, problems []evaluate.Finding) Fix {
+	level := profiles.LevelWarn
+	if len(problems) > 0 && problems[0].Outcome.Status() > results.Warn {
+		level = profiles.LevelFail
+	}
+	return newFixer(run, v, problems, level).fix()
+}
+
+// fixer sizes one Fix.
+type fixer struct {
+	run      *results.Run
+	verdict  evaluate.Verdict
+	problems []evaluate.Finding
+	level    profiles.Level
+	// short has the thresholds that the volume is not known to meet. kept has the others that follow from its rates, which a
+	// new volume must meet too.
+	short, kept []profiles.Threshold
+}
+
+// newFixer returns the fixer for some problems of a verdict. It heeds the thresholds on failures, or at level warn all.
+func newFixer(run *results.Run, v evaluate.Verdict, problems []evaluate.Finding, level profiles.Level) fixer {
+	x := fixer{run: run, verdict: v, problems: problems, level: level}
+	for _, f := range problems {
+		// Higher rates do not assure a user's latency, so the fix states that. Slow fsyncs are not a rare event.
+		if f.IsThreshold() && (!f.Threshold.Custom || !f.Metric().Is(metrics.Histogram)) {
+			t := *f.Threshold
+			t.Custom = f.Metric() != metrics.Fsync // or else a rare event is tolerated
+			x.short = append(x.short, t)
+		}
+	}
+	for _, f := range v.Findings {
+		counts := f.IsThreshold() && (level == profiles.LevelWarn || f.Threshold.Level == profiles.LevelFail)
+		switch {
+		case !counts, x.short == nil:
+		case f.Value == nil && run.StoppedEarly:
+			x.short = append(x.short, *f.Threshold)
+		case f.Metric().Is(metrics.Derived):
+			x.kept = append(x.kept, *f.Threshold)
+		}
+	}
+	return x
+}
+
+func (x fixer) fix() Fix {
+	if len(x.problems) == 0 {
+		return Fix{Verdict: x.verdict.Status}
+	}
+	fix := x.cheaperSpeed()
+	fix.Removes = x.problems
+	fix.Settings = filter(x.problems, func(f evaluate.Finding) bool { return f.Setting() != "" })
+	if len(fix.Settings) == 0 {
+		fix.Settings = nil
+	}
+	if x.has(evaluate.RuleSpace) {
+		fix.Volume.Size = math.Ceil(VolumeSize(x.run.Workload)/gib) * gib
+	}
+	changed := x.withVolumeOf(fix)
+	fix.MemorySettings = x.memoryChange(changed, fix.changesSpeed())
+	if fix.MemoryLimit > 0 {
+		changed.Workload.Server.SetMemory(units.Size(fix.MemoryLimit))
+	}
+	changed.Workload.Server.GoMemLimit = cmp.Or(units.Size(fix.GoMemLimit), changed.Workload.Server.GoMemLimit)
+	fix.Verdict = x.predict(changed)
+	return fix
+}
+
+// has reports whether one of the problems is that of a rule.
+func (x fixer) has(rule evaluate.Rule) bool {
+	return slices.ContainsFunc(x.problems, func(f evaluate.Finding) bool { return f.Rule == rule })
+}
+
+// cheaperSpeed returns the speed for the device as it is, or that with writeback throttling if it is much lower.
+func (x fixer) cheaperSpeed() Fix {
+	asIs := x.speed()
+	volume := x.run.Volume
+	if asIs.Volume.Throughput == 0 || !volume.QueueKnown() || volume.LimitsWriteback() {
+		return asIs
+	}
+	x.run = throttled(x.run)
+	cheaper := x.speed()
+	cheaper.Throttle = true
+	if asIs.Volume.Throughput <= workload.Margin*cheaper.Volume.Throughput {
+		return asIs
+	}
+	cheaper.Unmodeled = slices.DeleteFunc(cheaper.Unmodeled, func(f evaluate.Finding) bool { return !hasFindingLike(asIs.Unmodeled, f) })
+	if len(cheaper.Unmodeled) == 0 {
+		cheaper.Unmodeled = nil
+	}
+	return cheaper
+}
+
+// throttled returns a copy of a run whose device limits its writeback.
+func throttled(run *results.Run) *results.Run {
+	changed := *run
+	changed.Volume.Device.ThrottlesWriteback = true
+	return &changed
+}
+
+// speed returns the rates and the latencies of a Fix. It names a rate only if a problem needs more of it than the volume has.
+func (x fixer) speed() (fix Fix) {
+	run := x.run
+	s := sizingOfRun(run, run.Workload.Alone(), x.short)
+	short := s.requirements()
+	s.thresholds = slices.Concat(x.short, x.kept)
+	required := s.requirements()
+
+	has := evaluate.SpeedOf(run)
+	iops := decisive(short.IOPS, func(Purpose) float64 { return has.IOPS })
+	throughput := decisive(short.Throughput, x.throughputFor)
+	if throughput != nil {
+		fix.Volume.Throughput, fix.Instance.Throughput = x.whoLacks(required.Throughput.Required, metrics.WriteThroughput, metrics.ReadThroughput)
+	}
+	if iops != nil || throughput != nil && required.IOPS.Of(ForThroughput) > has.IOPS {
+		fix.Volume.IOPS, fix.Instance.IOPS = x.whoLacks(required.IOPS.Required, metrics.WriteIOPS)
+	}
+	fix.Volume.FsyncLatency = x.medianFsync(has.Fsync)
+	for _, f := range x.problems {
+		if !f.IsThreshold() || !f.IsFault() {
+			continue
+		}
+		isSized := slices.Contains(iops, f.Threshold.String()) || slices.Contains(throughput, f.Threshold.String())
+		needsLatency := fix.Volume.FsyncLatency > 0 && waitsForFsyncs(run, f) && !f.Threshold.Custom
+		followsRates := (iops != nil || throughput != nil) && (f.AboutCapacity() || f.AboutClients()) && !f.Threshold.Custom
+		if f.Metric() == metrics.Fsync || !isSized && !needsLatency && !followsRates {
 			fix.addUnmodeled(f)
 		}
+	}
+	fix.Backend = x.sharedBackend(s, fix.Volume)
+	if fix.Volume.IOPS+fix.Volume.Throughput > 0 {
+		fix.addProduct(run, s)
 	}
 	return fix
 }
 
-// cheaperFix returns the rates for the device as it is, or those with writeback throttling if they are much lower.
-func cheaperFix(run *results.Run, thresholds []profiles.Threshold) Fix {
-	asIs := fixOn(run, thresholds)
-	canThrottle := run.Volume.QueueKnown() && !run.Volume.Device.ThrottlesWriteback
-	if asIs.HasRates || !canThrottle {
-		return asIs
+// throughputFor returns the bytes per second that the volume has for a purpose.
+func (x fixer) throughputFor(purpose Purpose) float64 {
+	switch purpose {
+	case ForReplacement:
+		return evaluate.SustainedCapacityOf(x.run, metrics.ReadThroughput).Value
+	case ForWriteback:
+		return evaluate.SustainedCapacityOf(x.run, metrics.WriteThroughput).Value
 	}
-	changed := *run
-	changed.Volume.Device.ThrottlesWriteback = true
-	throttled := fixOn(&changed, thresholds)
-	throttled.Throttled = true
-	if asIs.Required.Throughput.Required > workload.Margin*throttled.Required.Throughput.Required {
-		return throttled
-	}
-	return asIs
+	return evaluate.SpeedOf(x.run).Throughput
 }
 
-// medianFsyncFor returns the MedianFsync of a Fix.
-func medianFsyncFor(run *results.Run, fix Fix, findings []evaluate.Finding) float64 {
-	measured, _ := measuredVolumeOf(run) // a latency that was not measured is 0
-	required := fix.Required.FsyncLatency.Required
-	highest := math.Inf(1)
-	for _, f := range findings {
-		underLoad := f.Metric() != metrics.Fsync && evaluate.DependsOnLoad(run, f) && !f.AboutShortage()
-		waitsForFsyncs := underLoad || f.Metric() == metrics.PublishRate
-		if waitsForFsyncs && required > 0 {
-			highest = min(highest, required)
-		}
-		// A stream's time in fsyncs is proportional to their latency, even where the model expects fewer of them.
-		margin, known := f.Margin()
-		if known && f.Metric() == metrics.StreamUtilization {
-			highest = min(highest, measured.fsyncSeconds*margin/workload.Margin)
+// decisive returns the thresholds whose needs exceed what a volume has for them.
+func decisive(r Requirement, has func(Purpose) float64) (thresholds []string) {
+	for _, n := range r.Needs {
+		if n.Threshold != "" && n.Required > has(n.Purpose) {
+			thresholds = append(thresholds, n.Threshold)
 		}
 	}
-	newVolumeNeedsIt := !fix.HasRates && run.Workload.WaitsForFsync()
-	if math.IsInf(highest, 1) || highest >= measured.fsyncSeconds && !newVolumeNeedsIt {
+	return thresholds
+}
+
+// whoLacks returns a required rate for each of the volume and the instance that has less of it, and otherwise 0.
+func (x fixer) whoLacks(required float64, rates ...metrics.Metric) (volume, instance float64) {
+	for _, rate := range rates {
+		ofVolume, ofInstance := evaluate.RateLimitsOf(x.run, rate)
+		if ofVolume < required {
+			volume = required
+		}
+		if ofInstance < required {
+			instance = required
+		}
+	}
+	return volume, instance
+}
+
+// waitsForFsyncs reports whether slow fsyncs can cause a problem under the load.
+func waitsForFsyncs(run *results.Run, f evaluate.Finding) bool {
+	underLoad := f.Metric() != metrics.Fsync && evaluate.DependsOnLoad(run, f) && !f.AboutShortage() && !f.AboutColdStart()
+	return f.IsThreshold() && underLoad || f.Metric() == metrics.PublishRate
+}
+
+// medianFsync returns the highest latency with which the problems go away, or 0 if the volume has that.
+func (x fixer) medianFsync(has float64) float64 {
+	waiting := filter(x.problems, func(f evaluate.Finding) bool { return waitsForFsyncs(x.run, f) })
+	if len(waiting) == 0 {
+		return 0
+	}
+	highest := cmp.Or(Require(x.run.Workload.Alone(), x.run.Thresholds).FsyncLatency.Required, math.Inf(1))
+	for _, f := range waiting {
+		// These values are proportional to the latency, even where the model expects fewer fsyncs.
+		margin, known := f.Margin()
+		if known && f.Metric() == metrics.StreamUtilization {
+			highest = min(highest, has*margin/workload.Margin)
+		}
+	}
+	if highest >= has {
 		return 0
 	}
 	return highest
-}
-
-// removes reports whether the figures of the fix remove f. That takes a figure which the tested volume lacks, and a
-// threshold that the sizing model covers.
-func (fix Fix) removes(f evaluate.Finding) bool {
-	raisesRates := !fix.HasRates || fix.Throttled
-	switch f.Metric() {
-	case metrics.Fsync, metrics.BackendUtilization:
-		return false
-	case metrics.StreamUtilization:
-		return fix.MedianFsync > 0
-	case metrics.IOPSUtilization, metrics.ThroughputUtilization, metrics.WritebackWait, metrics.WarmupWait,
-		metrics.ReplacementWait, metrics.ReplacementTime,
-		metrics.WriteIOPS, metrics.WriteThroughput, metrics.ReadThroughput:
-		return raisesRates
-	}
-	isModeled := !f.Threshold.Custom && f.Check().Kind != evaluate.Recovery
-	return isModeled && (raisesRates || fix.MedianFsync > 0)
 }
 
 // addUnmodeled adds f, and keeps only the thresholds that no other one implies.
@@ -123,96 +302,41 @@ func implies(a, b profiles.Threshold) bool {
 	return covers && (a.Value == b.Value || b.Passes(a.Value))
 }
 
-// isCustomRestart reports whether t is a threshold of the user's on the time of a restart.
-func isCustomRestart(t profiles.Threshold) bool {
-	return t.Custom && evaluate.CheckOf(string(t.Metric)).Kind == evaluate.Restart
-}
-
-// thresholdsToFix returns the thresholds of a run, and those of the findings as ones that the requirements must meet.
-func thresholdsToFix(run *results.Run, findings ...evaluate.Finding) []profiles.Threshold {
-	// A restart needs far more than the load, so its threshold must not enter the fix for another problem.
-	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), isCustomRestart)
-	for _, f := range findings {
+// sharedBackend returns what the volumes need together, of each rate that a volume lacks and shares with others. s is the
+// sizing of one server.
+func (x fixer) sharedBackend(s sizing, lacks Amounts) (backend Amounts) {
+	if !x.run.Together() {
+		return backend
+	}
+	for _, c := range evaluate.CombinedCapacities(x.run.Whole()) {
+		if !slices.Contains(c.SharedBy, x.run.Name) {
+			continue
+		}
+		// A replacement can use all that the volumes have to spare, and directories on one file system share their writeback.
+		volumes := float64(len(c.SharedBy))
+		server := s.servers[0]
+		server.replacementReads /= volumes
+		server.burst = evaluate.WritebackBurst(x.run)
+		each := sizing{workload: s.workload, thresholds: s.thresholds, servers: []serverSizing{server}}.requirements()
 		switch {
-		case !f.IsThreshold():
-		case f.Threshold.Custom && f.Metric().Is(metrics.Histogram): // higher rates do not assure a latency, so the fix states it
-			thresholds = slices.DeleteFunc(thresholds, func(t profiles.Threshold) bool { return t.Custom && t.ID() == f.ID() })
-		case f.Metric() != metrics.Fsync: // slow fsyncs are not a rare event
-			strict := *f.Threshold
-			strict.Custom = true
-			thresholds = append(thresholds, strict)
+		case c.Metric == metrics.IOPSUtilization && lacks.IOPS > 0 && volumes*each.IOPS.Required > c.Shared.Together:
+			backend.IOPS = volumes * each.IOPS.Required
+		case c.Metric == metrics.ThroughputUtilization && lacks.Throughput > 0 && volumes*each.Throughput.Required > c.Shared.Together:
+			backend.Throughput = volumes * each.Throughput.Required
 		}
 	}
-	return thresholds
+	return backend
 }
 
-// ShortagesOf returns the IOPS, the throughput or the fsync latency of which the volume of a run has less than its
-// workload requires, whatever latencies the user asks for besides. It returns nil if the run does not show the volume's capacity.
-func ShortagesOf(run *results.Run) (short []Shortage) {
-	measured, ok := measuredVolumeOf(run)
-	if !ok {
-		return nil
-	}
-	isObjective := func(t profiles.Threshold) bool {
-		return isCustomRestart(t) || t.Custom && t.Metric.Is(metrics.Histogram)
-	}
-	ofWorkload, _ := sizingOfRun(run, slices.DeleteFunc(slices.Clone(run.Thresholds), isObjective))
-	required := ofWorkload.requirements().Amounts()
-	if measured.iops.Value < required.IOPS && !measured.iops.AtLeast {
-		short = append(short, Shortage{Resource: IOPS, Required: required.IOPS, Offered: measured.iops.Value})
-	}
-	if measured.throughput.Value < required.Throughput && !measured.throughput.AtLeast {
-		short = append(short, Shortage{Resource: Throughput, Required: required.Throughput, Offered: measured.throughput.Value})
-	}
-	if required.FsyncLatency > 0 && measured.fsyncSeconds > required.FsyncLatency {
-		short = append(short, Shortage{Resource: FsyncLatency, Required: required.FsyncLatency, Offered: measured.fsyncSeconds})
-	}
-	return short
-}
-
-// fixOn returns the rates and the recommended type of a Fix, for the device of a run as it is.
-func fixOn(run *results.Run, thresholds []profiles.Threshold) Fix {
-	s, volume := sizingOfRun(run, thresholds)
-	a := s.assess(volume)
-	fix := Fix{Required: a.Required, HasRates: a.shortOf(IOPS, Throughput) == nil, Cloud: run.Cloud()}
+// addProduct sets the type of the user's cloud that meets a sizing.
+func (fix *Fix) addProduct(run *results.Run, s sizing) {
+	fix.Cloud = run.Cloud()
 	if fix.Cloud == "" {
-		return fix
+		return
 	}
 	recommended := Recommendation{Volumes: s.volumes()}.With(Recommended)
-	i := slices.IndexFunc(recommended, func(v Volume) bool { return v.Vendor == fix.Cloud })
-	if i < 0 {
-		return fix
+	if i := slices.IndexFunc(recommended, func(v Volume) bool { return v.Vendor == fix.Cloud }); i >= 0 {
+		fix.Product = &recommended[i]
+		fix.IsTestedType = len(run.Rounds) > 0 && fix.Product.Name == run.KnownType().Name && fix.Product.MinSize <= run.VolumeSize()
 	}
-	fix.Volume = &recommended[i]
-	fix.IsTestedType = fix.Volume.Name == run.KnownType().Name && fix.Volume.MinSize <= run.VolumeSize()
-	return fix
-}
-
-// RequireFor returns what one server needs for the workload of a run to pass the run's thresholds.
-func RequireFor(run *results.Run) Requirements {
-	s, _ := sizingOfRun(run, run.Thresholds)
-	return s.requirements()
-}
-
-// sizingOfRun returns the volume of a run, and the sizing of the servers whose load ran on it. The verdict rests on the
-// demand that the run measured. Wherever that exceeds the formula's, each server's demand is raised by the same factor.
-func sizingOfRun(run *results.Run, thresholds []profiles.Threshold) (sizing, Supply) {
-	measured, _ := measuredVolumeOf(run) // a rate that was not measured is 0, and so too low
-	volume := measured.supplyFor(run)
-	volume.tested = testedLoadOf(run)
-	return sizingOn(volume, run.Workload, thresholds), volume
-}
-
-// MemoryReliedOn returns the bytes of memory that a server needs for the verdict of a run to hold. It returns 0 if the
-// user gave the memory, or if the volume would serve all gets and KV puts without a cache.
-func MemoryReliedOn(run *results.Run) units.Size {
-	server := run.Workload.Server
-	if !server.MemoryAssumed || !evaluate.OverloadedWithoutCache(run) {
-		return 0
-	}
-	toCache := units.Size(run.Workload.RequiredMemory())
-	if toCache == 0 { // the size of the streams is unknown
-		return server.Memory
-	}
-	return min(toCache, server.Memory)
 }

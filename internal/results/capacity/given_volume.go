@@ -1,6 +1,13 @@
 package capacity
 
+// This file turns a volume that nobody has measured into a run without rounds. Package evaluate judges that as it does any run.
+
 import (
+	"cmp"
+
+	"storebench/internal/profiles"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/results"
 	"storebench/internal/results/volumetype"
 	"storebench/internal/text/units"
 )
@@ -15,26 +22,55 @@ type GivenVolume struct {
 	Instance *volumetype.Instance
 }
 
-// Supply returns what the volume offers. A provisioned type counts with the most that can be provisioned.
-func (v GivenVolume) Supply() Supply {
-	if v.Type.Name == "" {
-		return Supply{Size: float64(v.Size)}.on(v.Instance)
-	}
-	limits, _ := v.Type.At(int64(v.Size))
-	return supplyOfType(v.Type, limits, int64(v.Size)).on(v.Instance)
-}
-
 // HasFixedRates reports whether the IOPS and the throughput follow from the type and the size.
 func (v GivenVolume) HasFixedRates() bool { return v.Type.Name != "" && v.Type.Provisioned == nil }
 
-// on returns what a volume offers on an instance, which may be nil.
-func (v Supply) on(instance *volumetype.Instance) Supply {
-	switch {
-	case instance == nil:
-	case v.Limits == nil:
-		v.Limits = new(instance.Limits())
-	default:
-		v.Limits = new(v.Limits.On(*instance))
+// highestLimits returns those of the volume's type at its size. For a provisioned type, they are the most that one can buy.
+func (v GivenVolume) highestLimits() volumetype.Limits {
+	limits, _ := v.Type.At(int64(v.Size)) // the type is offered in that size
+	return limits
+}
+
+// limitsFor returns the limits that the volume has, or that its buyer would choose for the requirements of a sizing.
+func (v GivenVolume) limitsFor(s sizing) volumetype.Limits {
+	if v.HasFixedRates() {
+		return v.highestLimits()
 	}
-	return v
+	required := s.requirements()
+	if v.Type.Name == "" {
+		return limitsOf(required.Amounts())
+	}
+	offer, shortfall := v.Type.Smallest(s.requiredIO(required), int64(v.Size))
+	if shortfall != nil || offer.Size >= int64(v.Size)+gib { // an offer has whole GiB
+		return v.highestLimits()
+	}
+	return offer.Limits
+}
+
+// runWith returns the run of a load on the volume, which has some limits. A volume without a type is assumed to have the
+// fsync latency that the load requires.
+func (v GivenVolume) runWith(load workload.Workload, thresholds []profiles.Threshold, limits volumetype.Limits) *results.Run {
+	speed := results.Speed{
+		IOPS: max(1, limits.Writes.Sustained), Throughput: max(1, limits.Throughput.Sustained), // idle streams require none
+		BurstThroughput: limits.Throughput.OneMinuteRate(),
+		Fsync:           cmp.Or(v.Type.FsyncLatency.Seconds(), v.Type.MinFsyncLatency()), FsyncUnknown: v.Type.FsyncLatency == 0,
+	}
+	if v.Type.Name == "" {
+		speed.Fsync = newSizing(load, thresholds).requiredFsync()
+		speed.FsyncUnknown = false
+	}
+	model := modelOf(load)
+	run := &results.Run{
+		Workload: load, Thresholds: thresholds, GivenVolumeSize: int64(v.Size),
+		VolumeType: &results.VolumeType{Name: v.Type.Name},
+		Prediction: &results.Prediction{Demand: model.demand, Formula: model.predictor(), Volume: &speed},
+	}
+	if i := v.Instance; i != nil {
+		run.GivenInstanceType = i.Name
+		run.VolumeType.Instance = &results.InstanceBaseline{Name: i.Name, IOPS: i.IOPS, Throughput: i.Throughput}
+		if !i.Bursts {
+			speed.BurstThroughput = min(speed.BurstThroughput, i.Throughput)
+		}
+	}
+	return run
 }

@@ -8,53 +8,30 @@ import (
 	"storebench/internal/results/evaluate"
 )
 
-// SafetyMargin is the Caution.Margin of a plan, which amounts to two steps of its search. The highest load that passes a
-// trial is within one step of a threshold, and a max latency varies by more than that between runs.
+// SafetyMargin is the least ratio of the first load that did not pass to the recommended load, which amounts to two steps of a
+// search. The highest load that passes a trial is within one step of a threshold, and a max latency varies by more than that
+// between runs.
 const SafetyMargin = 1.5
 
-// Caution is how far a recommended load stays below the highest short trial that passed. The zero value is none.
-type Caution struct {
-	// Margin is the least ratio of the first load that did not pass to the recommended load.
-	Margin float64
-	// MaxFactor is the headroom if the throughput limits that, and otherwise 0. The sizing model covers bursts that a
-	// short trial may not see, such as streams that load their blocks during a writeback. IOPS have no such bursts.
-	MaxFactor float64
-}
-
-// CautionOf returns the caution of a plan.
-func CautionOf(plan *results.Plan) Caution {
-	caution := Caution{Margin: SafetyMargin}
-	if h := EstimateHeadroom(&plan.Check); h != nil && h.Resource == Throughput && !h.AtLeast {
-		caution.MaxFactor = max(h.Ratio, minGrowth)
-	}
-	return caution
-}
-
-// HighestSafe returns the highest factor at which a short trial may be recommended, below one that did not pass. A
-// lack of space does not vary between runs, so it needs no margin. The model counts only if the check has passed, so that
-// it never takes the last recommendation away.
-func (c Caution) HighestSafe(trials []Trial, notPassed Trial) float64 {
-	isPassedCheck := func(t Trial) bool { return t.FullCheck && t.Status == results.Pass && t.Factor < notPassed.Factor }
-	highest := notPassed.Factor
+// HighestSafe returns the highest factor at which a short trial may be recommended, with a margin below one that did not pass. A
+// lack of space does not vary between runs, so it needs no margin.
+func HighestSafe(notPassed Trial, margin float64) float64 {
 	if showsSpeedLimit(&notPassed) {
-		highest /= max(1, c.Margin)
+		return notPassed.Factor / margin
 	}
-	if c.MaxFactor > 0 && slices.ContainsFunc(trials, isPassedCheck) {
-		return min(highest, c.MaxFactor)
-	}
-	return highest
+	return notPassed.Factor
 }
 
-// Limits returns the capacity that some trials show. As in MLRsearch
+// Limits returns the capacity that some trials show, with a margin such as SafetyMargin. As in MLRsearch
 // (draft-ietf-bmwg-mlrsearch), the lowest load that exceeded a threshold bounds the capacity, even if the next higher load
 // exceeded none.
-func Limits(trials []Trial, caution Caution) *LoadLimits {
+func Limits(trials []Trial, margin float64) *LoadLimits {
 	c := &LoadLimits{Trials: slices.SortedStableFunc(slices.Values(trials), byFactor)}
 	c.Contradiction = contradiction(Standing(trials))
 	if c.Contradiction != nil {
 		return c
 	}
-	c.recommend(caution)
+	c.recommend(margin)
 	sustained, unsustained := Bracket(trials, results.Inconclusive)
 	if sustained != nil {
 		c.Limit = &sustained.TrialLoad
@@ -70,7 +47,7 @@ func Limits(trials []Trial, caution Caution) *LoadLimits {
 }
 
 // recommend sets Recommended and RecommendedAtLeast.
-func (c *LoadLimits) recommend(caution Caution) {
+func (c *LoadLimits) recommend(margin float64) {
 	passed, notPassed := Bracket(c.Trials, results.Warn)
 	if passed == nil {
 		return
@@ -80,7 +57,7 @@ func (c *LoadLimits) recommend(caution Caution) {
 		c.RecommendedAtLeast = true
 		return
 	}
-	highestSafe := caution.HighestSafe(c.Trials, *notPassed)
+	highestSafe := HighestSafe(*notPassed, margin)
 	for _, t := range c.Trials {
 		safe := t.FullCheck || t.Factor <= highestSafe
 		if t.Status == results.Pass && t.Factor <= passed.Factor && safe {

@@ -3,9 +3,8 @@ package capacity
 // This file has every reason for which a workload needs IOPS, throughput, space or a low fsync latency. A new need takes:
 //
 //  1. a Purpose, and its entry in purposes;
-//  2. a line that computes the amount, usually by calling thresholdNeed with the ID of the threshold. It goes into
-//     iopsNeeds if the operation waits for requests, throughputNeeds if it waits for bytes, or fsyncRateNeeds if it waits
-//     for fsyncs that follow each other.
+//  2. for a statistic that a check measures, an entry in formulas.go. For a metric that package evaluate derives, it
+//     takes a line in derivedNeeds.
 //
 // If the model cannot size a volume for a threshold, list it in withoutNeed in needs_test.go.
 
@@ -66,8 +65,6 @@ type purposeEntry struct {
 	name string
 	// basis says what sets the amount if no threshold does.
 	basis string
-	// lasts reports that the I/O may outlast a burst credit, so that the sustained limits of a volume must cover it.
-	lasts bool
 	// tolerated are the levels of the built-in thresholds that the requirements need not meet. It is for a rare event,
 	// which costs less to accept than to prevent with a faster volume.
 	tolerated []profiles.Level
@@ -82,8 +79,8 @@ var (
 )
 
 var purposes = map[Purpose]purposeEntry{
-	ForSteadyLoad:   {name: "steady load", basis: "no backlog", lasts: true, reason: describeSteadyNeed},
-	ForSerialFsyncs: {name: "serial fsyncs", basis: "no backlog", lasts: true, reason: describeSerialFsyncs},
+	ForSteadyLoad:   {name: "steady load", basis: "no backlog", reason: describeSteadyNeed},
+	ForSerialFsyncs: {name: "serial fsyncs", basis: "no backlog", reason: describeSerialFsyncs},
 	ForPublishRate: {
 		name: "publish rate",
 		reason: func(n DecidingNeed) string {
@@ -127,7 +124,7 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForRandomReads: {
-		name: "random reads", basis: "no backlog", lasts: true,
+		name: "random reads", basis: "no backlog",
 		reason: func(n DecidingNeed) string {
 			return fmt.Sprintf("with gets and KV puts that miss the cache, the load is %s. "+
 				"A stream reads one block at a time, so it cannot use all of a volume", n.demand())
@@ -148,14 +145,14 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForReplacement: {
-		name: "replacement", lasts: true,
+		name: "replacement",
 		reason: func(n DecidingNeed) string {
 			return fmt.Sprintf("the steady load takes %s. When a server is replaced, a leader reads old blocks of %s at once, "+
 				"and a publish must still get through %s", n.demand(), units.Plural(n.Workload.Catchup().Streams, "stream"), n.within())
 		},
 	},
 	ForReplacementTime: {
-		name: "time of a replacement", lasts: true, tolerated: warningsAndFailures,
+		name: "time of a replacement", tolerated: warningsAndFailures,
 		reason: func(n DecidingNeed) string { return "a new server must copy its streams " + n.within() },
 	},
 	ForPeriodicSync: {
@@ -166,25 +163,25 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForBacklog: {
-		name: "queue backlog", basis: "consumers fall behind", lasts: true,
+		name: "queue backlog", basis: "consumers fall behind",
 		reason: func(n DecidingNeed) string {
 			return n.demand() + " for the load, plus writing and reading back every message if consumers fall behind"
 		},
 	},
 	ForThreshold: {
-		name: "threshold", lasts: true,
+		name:   "threshold",
 		reason: func(DecidingNeed) string { return "a bound on the volume itself" },
 	},
 	ForStartup: {
-		name: "start-up", lasts: true, tolerated: warningsAndFailures,
+		name: "start-up", tolerated: warningsAndFailures,
 		reason: func(n DecidingNeed) string { return "a server must start " + n.within() },
 	},
 	ForCrashRecovery: {
-		name: "crash recovery", lasts: true, tolerated: warningsAndFailures,
+		name: "crash recovery", tolerated: warningsAndFailures,
 		reason: func(n DecidingNeed) string { return "after a crash, a server must read its whole store " + n.within() },
 	},
 	ForWarmup: {
-		name: "warm-up", lasts: true, tolerated: warningsAndFailures,
+		name: "warm-up", tolerated: warningsAndFailures,
 		reason: func(n DecidingNeed) string { return "after a reboot, gets and KV puts must be answered " + n.within() },
 	},
 	ForStore: {
@@ -220,84 +217,49 @@ func asksForSpeed(t profiles.Threshold) bool {
 	return !isMinimum
 }
 
-// One fsync on ext4 causes fsyncWrites device writes with fsyncBytes in total: the data and a journal commit.
-const (
-	fsyncWrites = 1 + workload.CommitWrites
-	fsyncBytes  = workload.SmallWriteBytes + workload.CommitBytes
-)
-
-// On a volume with one queue, the writes of an fsync and the transfer of its bytes add up. Each gets a fraction
-// of the latency that a threshold allows.
-const (
-	fsyncWriteFraction    = 0.75
-	fsyncTransferFraction = 0.25
-)
-
-// iopsNeeds returns the IOPS that a running server needs. No need depends on the throughput of the volume: a
-// higher load could otherwise require more throughput, but fewer IOPS.
-func (s serverSizing) iopsNeeds() []Need {
-	load := s.demand.IOPS()
-	iopsAt := func(rate float64) float64 { return s.atRate(rate).Demand().WriteIOPS }
-	serialFsyncs := s.utilizationNeed(s.workload.SerialFsyncs()*fsyncWrites, metrics.StreamUtilization)
-	serialFsyncs.Purpose = ForSerialFsyncs
-	needs := []Need{
-		s.utilizationNeed(load, metrics.IOPSUtilization),
-		serialFsyncs,
-		s.minRateNeed(metrics.WriteIOPS),
-		s.thresholdNeed(ForPublishRate, load, "publish_rate", iopsAt),
-		s.thresholdNeed(ForElection, load, "election.max", rateToFinish(load, s.demand.ElectionWrites)),
-		s.blockLoadNeed(load, s.demand.BlockLoad/workload.RequestSize),
-		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), rateToFinish(0, fsyncWrites/fsyncWriteFraction)),
+// needs returns what a running server needs, for each of IOPS, Throughput and FsyncLatency. The needs for a low latency are
+// rates of consecutive fsyncs, so that the largest is the strictest, as for the other quantities. No need for IOPS depends on the
+// throughput of the volume: a higher load could otherwise require more throughput, but fewer IOPS.
+func (s serverSizing) needs() map[volumetype.Quantity][]Need {
+	needs := s.derivedNeeds()
+	for _, f := range s.formulas() {
+		n := s.thresholdNeed(f.purpose, f.demand, f.id, f.rateFor)
+		if f.isUtilization {
+			n = s.utilizationNeed(f.demand, f.id)
+			n.Purpose = f.purpose
+		}
+		needs[f.quantity] = append(needs[f.quantity], n)
 	}
-	for i := range needs {
-		needs[i].Required = math.Ceil(needs[i].Required)
+	startupIOPS, startupThroughput := s.startupNeeds()
+	needs[volumetype.IOPS] = append(needs[volumetype.IOPS], startupIOPS...)
+	needs[volumetype.Throughput] = append(needs[volumetype.Throughput], startupThroughput...)
+	needs[volumetype.FsyncLatency] = append(needs[volumetype.FsyncLatency], s.userLatencyNeed())
+	for i, n := range needs[volumetype.IOPS] {
+		needs[volumetype.IOPS][i].Required = math.Ceil(n.Required)
 	}
 	return needs
 }
 
-// throughputNeeds returns the bytes per second that a running server needs.
-func (s serverSizing) throughputNeeds() []Need {
+// derivedNeeds returns the needs for the metrics that package evaluate derives from the demand and the rates, and for a backlog.
+func (s serverSizing) derivedNeeds() map[volumetype.Quantity][]Need {
 	load := s.demand.Throughput()
-	catchup := s.workload.Catchup()
-	toCopy := func(seconds float64) float64 { return rateToFinish(load, catchup.ThroughputFor(seconds))(1) }
-	return []Need{
-		s.utilizationNeed(load, metrics.ThroughputUtilization),
-		s.randomReadsNeed(load),
-		s.cacheMissBurstNeed(load),
-		s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), rateToFinish(0, s.burst)),
-		s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), rateToFinish(load, catchup.WaitBytes()/s.sharedBy)),
-		s.thresholdNeed(ForReplacementTime, load, string(metrics.ReplacementTime), toCopy),
-		s.thresholdNeed(ForPeriodicSync, 0, "write_full_state_sync.max", s.syncThroughput),
-		s.backlogNeed(load),
-		s.minRateNeed(metrics.WriteThroughput, metrics.ReadThroughput),
-		s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),
-		s.blockLoadNeed(load, s.demand.BlockLoad),
-		s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), rateToFinish(0, fsyncBytes/fsyncTransferFraction)),
+	writeback := workload.Task{Work: s.burst}
+	replacement := workload.Task{Load: load, Work: s.replacementReads}
+	toCopy := func(seconds float64) float64 {
+		return workload.Task{Load: load, Work: s.workload.Catchup().ThroughputFor(seconds)}.RateFor(1)
 	}
-}
-
-// fsyncRateNeeds returns the needs for a low fsync latency. They are rates of consecutive fsyncs, so that the largest
-// is the strictest, as for the other quantities.
-func (s serverSizing) fsyncRateNeeds() []Need {
-	w := s.workload
-	fsyncsAt := func(rate float64) float64 { return s.atRate(rate).SerialFsyncs() }
-	needs := []Need{
-		s.utilizationNeed(w.SerialFsyncs(), metrics.StreamUtilization),
-		s.thresholdNeed(ForPublishRate, 0, "publish_rate", fsyncsAt),
-		s.thresholdNeed(ForElection, 0, "election.max", rateToFinish(0, electionFsyncs(w))),
+	return map[volumetype.Quantity][]Need{
+		volumetype.IOPS: {s.utilizationNeed(s.demand.IOPS(), string(metrics.IOPSUtilization))},
+		volumetype.Throughput: {
+			s.utilizationNeed(load, string(metrics.ThroughputUtilization)),
+			s.randomReadsNeed(load),
+			s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), writeback.RateFor),
+			s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), replacement.RateFor),
+			s.thresholdNeed(ForReplacementTime, load, string(metrics.ReplacementTime), toCopy),
+			s.backlogNeed(load),
+			s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),
+		},
 	}
-	if w.WaitsForFsync() {
-		needs = append(needs, s.thresholdNeed(ForFsync, 0, s.fsyncThresholdID(), inverse))
-	}
-	return append(needs, s.userLatencyNeed())
-}
-
-// atRate returns the workload of the server with its rates scaled to a total in msg/s.
-func (s serverSizing) atRate(rate float64) workload.Workload {
-	if s.workload.Rate() == 0 { // a server of a layout may hold only idle streams
-		return s.workload
-	}
-	return s.workload.Alone().At(workload.Scenario{Rate: rate / s.workload.Rate()})
 }
 
 // thresholdNeed returns the need of the strictest threshold with the given ID, including the margin. Required
@@ -321,11 +283,11 @@ func (s serverSizing) thresholdNeed(purpose Purpose, demand float64, id string, 
 	return n
 }
 
-// utilizationNeed returns the need to keep a steady demand within the utilization that the thresholds on
-// metric allow. Without such a threshold, the demand may use the whole volume.
-func (s serverSizing) utilizationNeed(demand float64, metric metrics.Metric) Need {
+// utilizationNeed returns the need to keep a steady demand within the utilization that the thresholds with
+// an ID allow. Without such a threshold, the demand may use the whole volume.
+func (s serverSizing) utilizationNeed(demand float64, id string) Need {
 	rateFor := func(utilization float64) float64 { return demand / utilization }
-	n := s.thresholdNeed(ForSteadyLoad, demand, string(metric), rateFor)
+	n := s.thresholdNeed(ForSteadyLoad, demand, id, rateFor)
 	hasThreshold := n.Required != 0
 	if !hasThreshold {
 		return Need{Purpose: ForSteadyLoad, Demand: demand, Required: withMargin(demand)}
@@ -333,45 +295,10 @@ func (s serverSizing) utilizationNeed(demand float64, metric metrics.Metric) Nee
 	return n
 }
 
-// rateToFinish returns a function for thresholdNeed, which computes the rate that completes an amount of work
-// within some seconds, beside a steady load. work is in operations or bytes, and load in the same per second.
-func rateToFinish(load, work float64) func(seconds float64) float64 {
-	return func(seconds float64) float64 {
-		if work == 0 {
-			return 0
-		}
-		return load + work/seconds
-	}
-}
-
 // transferNeed returns the IOPS that a throughput in bytes per second takes, beside the small writes of the workload.
 func (s serverSizing) transferNeed(throughput float64) Need {
 	smallWrites := max(0, s.demand.WriteIOPS-s.demand.WriteThroughput/workload.RequestSize)
 	return Need{Purpose: ForThroughput, Required: math.Ceil(throughput/workload.RequestSize + smallWrites)}
-}
-
-// blockLoadNeed returns the need to read a cold block while writes wait; load and work are as in rateToFinish.
-// If the streams read cold blocks all the time, more than 1% of the writes wait, so the p99 threshold applies
-// too.
-func (s serverSizing) blockLoadNeed(load, work float64) Need {
-	n := s.thresholdNeed(ForBlockLoad, load, "block_write.max", rateToFinish(load, work))
-	frequent := s.thresholdNeed(ForBlockLoad, load, "block_write.p99", rateToFinish(load, work))
-	readsColdBlocks := s.demand.ReadThroughput > 0
-	if readsColdBlocks && frequent.Required > n.Required {
-		return frequent
-	}
-	return n
-}
-
-// minRateNeed returns the need of the strictest threshold on the given rates of the volume itself.
-func (s serverSizing) minRateNeed(candidates ...metrics.Metric) (highest Need) {
-	for _, metric := range candidates {
-		n := s.thresholdNeed(ForThreshold, 0, string(metric), func(rate float64) float64 { return rate })
-		if n.Required > highest.Required {
-			highest = n
-		}
-	}
-	return highest
 }
 
 // backlogNeed returns the need to write and read every message of the queues, besides a load in bytes per
@@ -399,10 +326,6 @@ func (s serverSizing) sequentialLoad() float64 {
 	return s.demand.Throughput() - s.demand.RandomReads
 }
 
-// streamEfficiency is the fraction of a volume's throughput at which one stream loads blocks, one at a time. On volumes
-// with just enough IOPS for their throughput, a stream reached 60% to 72%.
-const streamEfficiency = 0.6
-
 // randomReadsNeed returns the need of the stream with the most random reads, which cannot keep the volume busy. load
 // is the bytes per second of the whole workload.
 func (s serverSizing) randomReadsNeed(load float64) Need {
@@ -410,45 +333,10 @@ func (s serverSizing) randomReadsNeed(load float64) Need {
 	if busiest == 0 {
 		return Need{}
 	}
-	n := s.utilizationNeed(s.sequentialLoad()+busiest/streamEfficiency, metrics.ThroughputUtilization)
+	n := s.utilizationNeed(s.sequentialLoad()+busiest/workload.StreamEfficiency, string(metrics.ThroughputUtilization))
 	n.Purpose = ForRandomReads
 	n.Demand = load
 	return n
-}
-
-// cacheMissBurstNeed returns the need to answer a burst of uncached gets, for which publishes wait. load is the bytes per
-// second of the whole workload.
-func (s serverSizing) cacheMissBurstNeed(load float64) Need {
-	rateFor := func(seconds float64) float64 {
-		burst := s.workload.LargestCacheMissBurst(seconds)
-		otherLoad := load - burst.MeanBytes/seconds
-		return rateToFinish(otherLoad, burst.Bytes/streamEfficiency)(seconds)
-	}
-	return s.thresholdNeed(ForCacheMissBurst, 0, "block_write.max", rateFor)
-}
-
-// syncThroughput returns the bytes per second with which the periodic sync of the busiest stream ends within some
-// seconds. The stream is blocked during its sync, but the others go on.
-func (s serverSizing) syncThroughput(seconds float64) float64 {
-	const writtenAndRead = 2
-	dirtyAge := min(workload.WritebackAge, s.workload.Server.SyncInterval.Period())
-	own := writtenAndRead * s.demand.LargestSync / dirtyAge.Seconds()
-	others := max(0, s.demand.Throughput()-own)
-	return rateToFinish(others, s.demand.LargestSync)(seconds)
-}
-
-// syncThroughput returns the most that any server needs for its periodic sync.
-func (s sizing) syncThroughput(seconds float64) float64 {
-	return s.most(func(server serverSizing) float64 { return server.syncThroughput(seconds) })
-}
-
-// fsyncThresholdID returns the ID of the thresholds that fsyncs must meet. Unless messages wait for fsyncs,
-// only the median counts, and a volume that meets the requirements may get a warning about the p99.
-func (s serverSizing) fsyncThresholdID() string {
-	if s.workload.WaitsForFsync() {
-		return "fsync.p99"
-	}
-	return "fsync.p50"
 }
 
 // userLatencyNeed returns, as a rate of consecutive fsyncs, the need of the user's strictest threshold on their latency.
@@ -468,19 +356,4 @@ func (s serverSizing) userLatencyNeed() (highest Need) {
 // limitsFsyncLatency reports whether t is a user's threshold on the latency of fsyncs.
 func limitsFsyncLatency(t profiles.Threshold) bool {
 	return t.Custom && t.Metric == metrics.Fsync && t.BaseUnit() == units.Seconds
-}
-
-// fsyncsPerVote is the time for which a Raft group holds the I/O semaphore in an election, in fsync latencies. It writes
-// its term and then its vote, and syncs the file and the directory for each. Each of those four fsyncs waits for the
-// journal commit in progress, and then for its own.
-const fsyncsPerVote = 8
-
-// electionFsyncs returns the time of an election in fsync latencies, or 0 if no vote waits for the I/O semaphore.
-func electionFsyncs(w workload.Workload) float64 {
-	groups := w.RaftGroups()
-	semaphore := w.Server.Semaphore
-	if semaphore == 0 || groups <= semaphore {
-		return 0
-	}
-	return fsyncsPerVote * float64(groups) / float64(semaphore)
 }

@@ -9,12 +9,14 @@ import (
 	"storebench/internal/results/evaluate"
 )
 
-// Request is a question about a workload that involves no measurement.
+// Request asks how a load would do on some volumes, without running it.
 type Request struct {
-	Workload   workload.Workload // of one server, today
+	Workload   workload.Workload // that a check would run today
 	Thresholds []profiles.Threshold
 	Growth     results.Growth
-	Volume     GivenVolume
+	// The volumes are those of Saved, or else Volume. Without either, they are the recommended ones.
+	Saved  *Saved
+	Volume GivenVolume
 	// HostMemory is the bytes that a server is assumed to have if only the grown workload depends on its memory.
 	HostMemory int64
 }
@@ -26,97 +28,163 @@ func (r Request) loadIn(month int) workload.Workload {
 	return load
 }
 
-// Outlook is the answer to a Request: the volume for the end of the period, and what runs out when.
+// checkedIn returns the load that a check would run in a month.
+func (r Request) checkedIn(month int) workload.Workload {
+	if month == 0 {
+		return r.Workload
+	}
+	return LoadToCheck(r.loadIn(month), r.Thresholds)
+}
+
+// Outlook is the answer to a Request.
 type Outlook struct {
-	// Status is Fail if today's load exceeds the given volume or a limit, and Warn if a later one within the period
-	// does. It is Incomplete, unless it is Fail, if the requirements may be too low or the given volume cannot be judged.
+	// Status is the verdict of Today, or a warning if the load gets a worse one within the period of growth.
 	Status results.Status `json:"verdict"`
-	// Workload has the most streams of each group that a server holds, at the end of the period of growth. Demand has the
-	// most that a real server causes.
+	// Workload has the most streams of each group that a server holds, and Demand the most that a real server causes. They and
+	// the figures below are for the end of the period of growth, or for today if the volumes are saved ones.
 	Workload workload.Workload `json:"workload"`
 	Demand   workload.Demand   `json:"demand"`
 	Recommendation
-	// Recovery is on the given volume if its type and size fix its rates, and otherwise on the Recommendation's First.
-	Recovery Recovery `json:"recovery"`
+	// Usable is the least volume with which nothing fails. Recommended has the amounts of the Recommendation.
+	Usable      Level `json:"usable"`
+	Recommended Level `json:"-"`
+	// Volume has what the volume of the verdict sustains. Recovery is on that volume, and nil if its rates are unknown.
+	Volume   Amounts   `json:"volume"`
+	Recovery *Recovery `json:"recovery,omitempty"`
 	// ServerLoss is set if the streams are spread over several servers.
 	ServerLoss *ServerLoss `json:"server_loss,omitempty"`
-	// Forecast is set if the load grows, if the user has given a volume, or if a limit is exceeded. It is about the given
-	// volume, or else about the Recommendation's First.
+	// Forecast is set if the load grows, if the user has given a volume, or if something runs out today.
 	Forecast *Forecast `json:"forecast,omitempty"`
+	// Checked is set for saved volumes.
+	Checked *CheckedLoad `json:"checked,omitempty"`
 
-	// Warns reports that something runs out within the period, that streams without limits fill a storage limit, or that
-	// the memory may be too small. Unlike Status, it says so even if something else is unknown.
-	Warns bool `json:"-"`
-	// LacksMemory reports that a server with today's load cannot run or catch up within the user's memory limit.
-	LacksMemory bool `json:"-"`
-	// Unjudged reports that the given volume may be short of Forecast.Unknown, may exceed an Unmodeled threshold, or
-	// may not suffice for a server that was not read.
-	Unjudged     bool             `json:"-"`
-	Missing      evaluate.Missing `json:"-"`
-	Alternatives Alternatives     `json:"-"`
-	// TooManyAssets is set if a server has more replicated streams and consumers than max_ha_assets.
-	TooManyAssets *Shortage `json:"-"`
+	Today        Predicted    `json:"-"`
+	Alternatives Alternatives `json:"-"`
+	// Ineffective are the user's thresholds without which both levels would be the same.
+	Ineffective []profiles.Threshold `json:"-"`
 }
 
-// NewOutlook answers a request. Its error is that of NewRecommendation.
-func NewOutlook(r Request) (Outlook, error) {
-	load := r.loadIn(r.Growth.Months)
-	recommendation, err := NewRecommendation(load, r.Thresholds, r.Volume.Instance)
-	if err != nil {
-		return Outlook{}, err
+// Level is a volume that meets some of the thresholds with a margin, and the memory that a server needs on the first recommended type
+// with those amounts.
+type Level struct {
+	Amounts
+	MemorySettings
+}
+
+// CheckedLoad is a saved check, and what its load requires.
+type CheckedLoad struct {
+	Run     string         `json:"run"`
+	Verdict results.Status `json:"verdict"`
+	Requirements
+}
+
+// NewOutlook answers a request. Its error is that of NewRecommendation, which does not apply to saved volumes.
+func NewOutlook(r Request) (o Outlook, err error) {
+	month := r.Growth.Months
+	if r.Saved != nil {
+		month = 0
 	}
-	o := Outlook{
-		Workload: load, Demand: load.HighestDemand(), Recommendation: recommendation,
-		Missing:      evaluate.MissingFor(load, r.Thresholds, profiles.ForVolume(load)),
-		Alternatives: alternativesOf(load, r.Thresholds, recommendation.Requirements),
+	o.Workload = r.loadIn(month)
+	o.Demand = o.Workload.HighestDemand()
+	s := newSizing(o.Workload, r.Thresholds)
+	predict := r.Saved.Predict
+	if r.Saved != nil {
+		o.Today = predict(r.Workload, r.Thresholds)
+		s = sizingOfRun(o.Today.Run, o.Workload, r.Thresholds)
+		o.Recommendation = s.recommend(nil)
+		saved := r.Saved.Run()
+		o.Checked = &CheckedLoad{saved.ID, r.Saved.verdict.Status, RequireFor(saved)}
+	} else {
+		o.Recommendation, err = NewRecommendation(o.Workload, r.Thresholds, r.Volume.Instance)
+		if err != nil {
+			return Outlook{}, err
+		}
+		predict = r.predictorOf(o.Recommendation, s)
+		o.Today = predict(r.Workload, r.Thresholds)
 	}
-	o.TooManyAssets = tooManyAssets(load)
-	o.addForecast(r)
+	o.addLevels(s)
+	o.Alternatives = alternativesOf(o.Workload, r.Thresholds, o.Requirements)
 	if r.Workload.Cluster != nil {
-		o.ServerLoss = NewServerLoss(r.Workload, r.Growth.Factor(), r.Thresholds)
+		o.ServerLoss = NewServerLoss(r.Workload, r.Growth.FactorIn(month), r.Thresholds)
 	}
-	volume := recommendation.First().supply
-	if r.Volume.HasFixedRates() {
-		volume = r.Volume.Supply()
+
+	forecast := r.forecast(o.Today, predict)
+	o.Status = o.Today.Verdict.Adding(forecast.Later()...).Status
+	o.Volume = forecast.Volume
+	sized := o.Today
+	if month > 0 {
+		sized = forecast.Last
 	}
-	o.Recovery = newSizing(load, r.Thresholds).recoveryOn(*volume.Limits)
-	today := r.loadIn(0)
-	o.LacksMemory = today.Server.MemoryRisk(memoryOn(today, *volume.Limits)) == workload.MemoryTooLow
-	o.decide(r.Volume)
+	o.Recovery = RecoveryOf(sized.Run.Whole())
+	if r.Growth.PerMonth > 0 || r.Volume.Size > 0 || forecast.RunsOut != nil {
+		o.Forecast = forecast
+	}
 	return o, nil
 }
 
-func (o *Outlook) addForecast(r Request) {
-	if r.Volume.Size > 0 {
-		o.Forecast = r.forecast(r.Volume.Supply())
-		o.Forecast.VolumeType = r.Volume.Type.Name
-		return
+// addLevels sets Usable, Recommended and Ineffective from the sizing of the Recommendation.
+func (o *Outlook) addLevels(s sizing) {
+	amountsFor := func(thresholds []profiles.Threshold) Amounts {
+		other := s
+		other.thresholds = thresholds
+		return other.requirements().Amounts()
 	}
-	first := o.First()
-	if !o.SizeKnown { // the user will choose a size
-		first.supply.Size = 0
+	levelFor := func(thresholds []profiles.Threshold) Level {
+		other := s
+		other.thresholds = thresholds
+		speed := withCredit * o.firstVolume().limitsFor(other).Throughput.OneMinuteRate()
+		return Level{amountsFor(thresholds), memoryFor(workload.Server{}, o.Workload.MemoryNeed(speed, speed))}
 	}
-	f := r.forecast(first.supply)
-	f.VolumeType = first.Name
-	if r.Growth.PerMonth > 0 || f.RunsOut != nil {
-		o.Forecast = f
+	o.Usable = levelFor(failing(s.thresholds))
+	o.Recommended = levelFor(s.thresholds)
+
+	for i, t := range s.thresholds {
+		if !t.Custom || slices.Contains(o.Unmodeled, t) {
+			continue
+		}
+		builtIn := slices.DeleteFunc(profiles.ForVolume(o.Workload), func(other profiles.Threshold) bool { return other.ID() != t.ID() })
+		without := slices.Concat(s.thresholds[:i], s.thresholds[i+1:], builtIn)
+		if amountsFor(without) == o.Recommended.Amounts && amountsFor(failing(without)) == o.Usable.Amounts {
+			o.Ineffective = append(o.Ineffective, t)
+		}
 	}
 }
 
-// decide sets Status, Warns and Unjudged.
-func (o *Outlook) decide(given GivenVolume) {
-	fills := func(use workload.StorageUse) bool { return o.Workload.FillSeconds(use) > 0 }
-	o.Warns = o.Forecast.Status() == results.Warn || slices.ContainsFunc(o.Workload.StorageUses(), fills) ||
-		o.Workload.Server.MemoryRisk(o.Recovery.Memory) != workload.MemorySuffices
-	o.Unjudged = given.Size > 0 && (len(o.Forecast.Unknown) > 0 || len(o.Unmodeled) > 0 || o.ServerLoss.HasUnreadServers())
-	switch {
-	case o.Forecast.Status() == results.Fail, o.LacksMemory:
-		o.Status = results.Fail
-	case o.Unjudged, o.Missing.Any():
-		o.Status = results.Incomplete
-	case o.Warns:
-		o.Status = results.Warn
-	default:
-		o.Status = results.Pass
+// predictor returns the verdict of a load on the volumes of a Request.
+type predictor func(workload.Workload, []profiles.Threshold) Predicted
+
+// predictorOf returns the predictor for the volume of a request, or for that of its recommendation, which has the sizing s.
+//
+// If the user has yet to choose the rates, they are the recommended ones. A faster volume takes more memory, so the
+// lower rates of a usable volume count instead if they get a better verdict.
+func (r Request) predictorOf(recommendation Recommendation, s sizing) predictor {
+	return func(load workload.Workload, thresholds []profiles.Threshold) Predicted {
+		volume := r.Volume
+		bought := recommendation.firstVolume()
+		sized := s
+		if volume.Size > 0 {
+			bought = volume
+			sized = newSizing(load, thresholds)
+		}
+		if volume.Size == 0 && recommendation.SizeKnown {
+			volume.Size = bought.Size
+		}
+		predictFor := func(met []profiles.Threshold) Predicted {
+			sized.thresholds = met
+			run := volume.runWith(load, thresholds, bought.limitsFor(sized))
+			run.Prediction.ToBeChosen = r.Volume.Size == 0
+			return judge(run.Whole())
+		}
+
+		best := predictFor(thresholds)
+		if bought.HasFixedRates() || !best.Verdict.Has(evaluate.RuleMemory) {
+			return best
+		}
+		usable := predictFor(failing(thresholds))
+		usable.Run.Prediction.BelowRecommended = true
+		if usable.Verdict.Status < best.Verdict.Status {
+			return usable
+		}
+		return best
 	}
 }

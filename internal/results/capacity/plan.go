@@ -1,4 +1,5 @@
-// Package capacity finds the limits of a plan among its trials, and sizes a volume for a workload.
+// Package capacity has the model of loads that have not run. It predicts their values, sizes a volume for them, and finds the
+// limits of a plan among its trials. It judges nothing: every verdict here is that of package evaluate.
 package capacity
 
 import (
@@ -13,14 +14,12 @@ import (
 
 // LoadLimits is how far the rate of a workload can grow on a volume. Every TrialLoad in it was run.
 type LoadLimits struct {
-	// Recommended is the highest load that passed, with the plan's Caution below the FirstUnproven one. The load of a
+	// Recommended is the highest load that passed, with the SafetyMargin below the FirstUnproven one. The load of a
 	// full check needs no margin, nor does one below a lack of space. It is nil if there is none, or if Blocker or
 	// Contradiction is set.
 	Recommended *TrialLoad `json:"recommended"`
 	// RecommendedAtLeast reports that the search ended before it had found the limit of the volume.
 	RecommendedAtLeast bool `json:"recommended_at_least"`
-	// LimitedByModel reports that the trials alone would allow a higher Recommended; see Caution.MaxFactor.
-	LimitedByModel bool `json:"-"`
 	// Limit is the highest load that passed or warned, below any that did neither; nil if there is none.
 	// LimitAtLeast reports that Limit is only a lower bound, because no trial failed right above it. That is usual:
 	// the search ends at the first warning.
@@ -53,10 +52,7 @@ func OfPlan(plan *results.Plan) (evaluate.Verdict, *LoadLimits) {
 	for _, t := range plan.Trials {
 		trials = append(trials, OfTrial(t))
 	}
-	for _, f := range evaluate.Incidents(check, plan.Incidents) {
-		v.Findings = append(v.Findings, f)
-		v.Status = max(v.Status, f.Outcome.Status())
-	}
+	v = v.Adding(evaluate.Incidents(check, plan.Incidents)...)
 	blocker := findBlocker(check, v)
 
 	fixed := FixedWarnings(trials)
@@ -74,11 +70,9 @@ func OfPlan(plan *results.Plan) (evaluate.Verdict, *LoadLimits) {
 		c.SyncModes = WithoutWarnings([]Trial{trials[0], OfTrial(*plan.OtherSync)}, fixed)
 	}
 	// Trials that agree on a limit are a result, with or without the fixed warnings, even if none is recommended.
-	hasLimit := c.Limit != nil || Limits(trials, Caution{}).Limit != nil
+	hasLimit := c.Limit != nil || Limits(trials, 1).Limit != nil
 	if (!hasLimit || leftRangeUntried(plan, c.Trials)) && v.Status <= results.Warn {
-		v.Status = results.Inconclusive
-		noLoad := evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive}
-		v.Findings = append(v.Findings, noLoad)
+		v = v.Adding(evaluate.Finding{Rule: evaluate.RuleRecommended, Outcome: evaluate.Inconclusive})
 	}
 	return v, c
 }
@@ -86,20 +80,15 @@ func OfPlan(plan *results.Plan) (evaluate.Verdict, *LoadLimits) {
 // searchResult returns the Limits of a plan's trials, corrected for a search that ended early or that reached
 // the largest load the machine can run.
 func searchResult(plan *results.Plan, trials []Trial) *LoadLimits {
-	caution := CautionOf(plan)
-	c := Limits(trials, caution)
+	c := Limits(trials, SafetyMargin)
 	passed, notPassed := Bracket(trials, results.Warn)
 	if c.Contradiction != nil {
 		return c
 	}
 	if c.RecommendedAtLeast || passed != nil && leftRangeUntried(plan, trials) {
 		proven := slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.Factor > passed.Factor })
-		c.Recommended = Limits(append(proven, untriedAbove(*passed)), caution).Recommended
+		c.Recommended = Limits(append(proven, untriedAbove(*passed)), SafetyMargin).Recommended
 		c.RecommendedAtLeast = c.Recommended != nil
-	}
-	if c.Recommended != nil && caution.MaxFactor > 0 {
-		byTrials := Caution{Margin: caution.Margin}.HighestSafe(trials, untriedAbove(*passed))
-		c.LimitedByModel = byTrials >= searchStep*max(caution.MaxFactor, c.Recommended.Factor)
 	}
 	switch {
 	case plan.Unfinished:

@@ -22,12 +22,6 @@ type Recommendation struct {
 	SizeKnown bool `json:"size_known"`
 	// Restart is the restart on a volume with exactly the required IOPS and throughput.
 	Restart Restart `json:"restart"`
-	// ForSyncWarning is the bytes per second with which check does not warn of WriteFullState during a sync. It is 0
-	// if the required throughput suffices for that.
-	ForSyncWarning float64 `json:"throughput_without_sync_warning,omitempty"`
-	// ForWarmup is the bytes per second with which the warm-up after a reboot meets its threshold. It is 0 if the
-	// required throughput suffices for that.
-	ForWarmup float64 `json:"throughput_without_warmup_warning,omitempty"`
 	// Instance is set if the user has named the type of the servers' machines.
 	Instance *InstanceFit `json:"instance,omitempty"`
 	// Volumes has each volume type, by vendor. With an Instance, it has only those of its vendor.
@@ -62,16 +56,11 @@ type Volume struct {
 	IOPS       float64 `json:"iops,omitempty"`
 	Throughput float64 `json:"throughput,omitempty"` // bytes per second
 	// These report whether IOPS and Throughput must be provisioned. Otherwise they come with the volume.
-	ProvisionIOPS       bool `json:"order_iops,omitempty"`
-	ProvisionThroughput bool `json:"order_throughput,omitempty"`
-	// BurstIOPS and BurstThroughput are set if the volume relies on its burst credit.
-	BurstIOPS       float64 `json:"burst_iops,omitempty"`
-	BurstThroughput float64 `json:"burst_throughput,omitempty"`
-	Restart         Restart `json:"restart,omitzero"`
-	// Unknown are the resources that the volume may lack; see Assessment.
-	Unknown []Resource `json:"unknown,omitempty"`
+	ProvisionIOPS       bool    `json:"order_iops,omitempty"`
+	ProvisionThroughput bool    `json:"order_throughput,omitempty"`
+	Restart             Restart `json:"restart,omitzero"`
 
-	supply Supply
+	limits volumetype.Limits
 	// preference and upgradeOf are those of the volumetype.Type.
 	preference int
 	upgradeOf  string
@@ -94,16 +83,25 @@ func (o Recommendation) With(fits ...Fit) []Volume {
 }
 
 // First returns the first recommended volume. If there is none, it returns one without a name that has just the
-// required amounts, as far as the Instance allows them.
+// required amounts.
 func (o Recommendation) First() Volume {
 	if recommended := o.With(Recommended); len(recommended) > 0 {
 		return recommended[0]
 	}
-	supply := SupplyOf(o.Amounts())
-	if o.Instance != nil {
-		supply = supply.on(&o.Instance.Instance)
-	}
-	return Volume{Restart: o.Restart, supply: supply}
+	return Volume{Restart: o.Restart}
+}
+
+// firstVolume returns the type and the size of First.
+func (o Recommendation) firstVolume() GivenVolume {
+	first := o.First()
+	t, _ := volumetype.Find(first.Name) // the zero value if no type suffices
+	return GivenVolume{Type: t, Size: units.Size(max(float64(first.MinSize), o.Size.Required))}
+}
+
+// limitsOf returns the limits of a volume that has exactly some amounts.
+func limitsOf(a Amounts) volumetype.Limits {
+	iops := volumetype.Rate{Sustained: a.IOPS}
+	return volumetype.Limits{Reads: iops, Writes: iops, Throughput: volumetype.Rate{Sustained: a.Throughput}}
 }
 
 // NewRecommendation returns the recommendation for w and the thresholds that apply to it, on an instance that may be nil.
@@ -113,31 +111,28 @@ func NewRecommendation(w workload.Workload, thresholds []profiles.Threshold, ins
 	if err := s.checkStartupGoals(); err != nil {
 		return Recommendation{}, err
 	}
-	recommendation := Recommendation{Requirements: s.requirements(), SizeKnown: !w.HasUnboundedStream(), Volumes: s.volumes()}
-	if !anySuffices(recommendation.Volumes) {
-		if err := s.checkUserThresholds(); err != nil {
-			return Recommendation{}, err
-		}
+	recommendation := s.recommend(instance)
+	if anySuffices(recommendation.Volumes) || anySuffices(s.volumes()) { // perhaps only on another instance
+		return recommendation, nil
 	}
+	return recommendation, s.checkUserThresholds()
+}
+
+// recommend is NewRecommendation for any thresholds. It leaves out those that no volume can meet.
+func (s sizing) recommend(instance *volumetype.Instance) Recommendation {
+	recommendation := Recommendation{Requirements: s.requirements(), SizeKnown: !s.workload.HasUnboundedStream(), Volumes: s.volumes()}
 	if instance != nil {
 		need := s.requiredIO(recommendation.Requirements)
 		recommendation.Instance = &InstanceFit{Instance: *instance, Shortfall: instance.Limits().Shortfall(need)}
 		recommendation.Volumes = s.attach(recommendation.Volumes, instance, need)
 	}
 	recommendation.Restart = s.restartOn(recommendation.IOPS.Required, recommendation.Throughput.Required)
-	for _, t := range thresholds {
+	for _, t := range s.thresholds {
 		if t.Custom && !s.canSizeFor(t) {
 			recommendation.Unmodeled = append(recommendation.Unmodeled, t)
 		}
-		aboutSync := t.Metric == metrics.WriteFullStateSync && !t.Custom
-		if aboutSync && s.syncThroughput(t.Value) > recommendation.Throughput.Required {
-			recommendation.ForSyncWarning = withMargin(s.syncThroughput(t.Value))
-		}
-		if t.Metric == metrics.WarmupWait && !t.Passes(recommendation.Restart.Warmup.MaxWait) {
-			recommendation.ForWarmup = max(recommendation.ForWarmup, WarmupThroughput(w, t.Value))
-		}
 	}
-	return recommendation, nil
+	return recommendation
 }
 
 // checkStartupGoals returns an error for a user's threshold on a start-up time that no volume can be shown to
@@ -259,31 +254,15 @@ func withoutNeedlessUpgrades(volumes []Volume) []Volume {
 	return slices.DeleteFunc(volumes, func(v Volume) bool { return suffices[v.upgradeOf] })
 }
 
-// requiredIO returns the requirements in the form in which each type compares them with its own limits. Short peaks
-// may use burst credits.
-func (s sizing) requiredIO(required Requirements) volumetype.RequiredIO {
+// requiredIO returns the requirements in the form in which each type compares them with its own limits.
+func (s sizing) requiredIO(required Requirements) volumetype.IORates {
 	iops := required.IOPS
-	throughput := required.Throughput
 	readFraction := 0.0
 	if s.demand.ReadIOPS > 0 {
-		readFraction = s.demand.ReadIOPS / (s.demand.ReadIOPS + s.demand.WriteIOPS)
+		readFraction = s.demand.ReadIOPS / s.demand.IOPS()
 	}
-	var steadyIOPS, steadyThroughput float64
-	for purpose, entry := range purposes {
-		if entry.lasts {
-			steadyIOPS = max(steadyIOPS, iops.Of(purpose))
-			steadyThroughput = max(steadyThroughput, throughput.Of(purpose))
-		}
-	}
-	steadyReads := max(math.Round(readFraction*steadyIOPS), iops.Of(ForStartup), iops.Of(ForCrashRecovery))
-	return volumetype.RequiredIO{
-		Sustained: volumetype.IORates{
-			Reads:  steadyReads,
-			Writes: steadyIOPS - steadyReads,
-			Bytes:  steadyThroughput,
-		},
-		WorstMinute: volumetype.IORates{Writes: iops.Required, Bytes: throughput.Required},
-	}
+	reads := max(math.Round(readFraction*iops.Required), iops.Of(ForStartup), iops.Of(ForCrashRecovery))
+	return volumetype.IORates{Reads: reads, Writes: iops.Required - reads, Bytes: required.Throughput.Required}
 }
 
 // volume returns the smallest volume of type t that meets the requirements and has size bytes.
@@ -297,13 +276,12 @@ func (s sizing) volume(t volumetype.Type, required Requirements, size int64) Vol
 	if shortfall != nil {
 		return v.lacking(*shortfall)
 	}
-	v.supply = supplyOfType(t, offer.Limits, offer.Size)
-	assessment := s.compare(required, v.supply)
 	// No size and no provisioning lowers the latency of a type.
-	if slow := assessment.shortOf(FsyncLatency); slow != nil {
-		return v.lacking(volumetype.Shortfall{Quantity: volumetype.FsyncLatency, Offered: slow.Offered, Required: slow.Required})
+	latency := max(t.FsyncLatency.Seconds(), t.MinFsyncLatency())
+	if maxLatency := required.FsyncLatency.Required; maxLatency > 0 && latency > maxLatency {
+		return v.lacking(volumetype.Shortfall{Quantity: volumetype.FsyncLatency, Offered: latency, Required: maxLatency})
 	}
-	v.Unknown = assessment.Unknown
+
 	limits := offer.Limits
 	v.Fit = Alternative
 	v.MinSize = offer.Size
@@ -312,25 +290,19 @@ func (s sizing) volume(t volumetype.Type, required Requirements, size int64) Vol
 	v.Throughput = limits.Throughput.Sustained
 	v.ProvisionIOPS = slices.Contains(t.Provisioned, volumetype.IOPS)
 	v.ProvisionThroughput = slices.Contains(t.Provisioned, volumetype.Throughput)
-	if v.IOPS < need.WorstMinute.Writes {
-		v.BurstIOPS = limits.Writes.OneMinuteRate()
-	}
-	if v.Throughput < need.WorstMinute.Bytes {
-		v.BurstThroughput = limits.Throughput.OneMinuteRate()
-	}
+	v.limits = limits
 	v.Restart = s.restartOn(limits.Reads.Sustained, v.Throughput)
 	return v
 }
 
 // attach returns the volumes that an instance can have, each with what it offers there.
-func (s sizing) attach(volumes []Volume, instance *volumetype.Instance, need volumetype.RequiredIO) []Volume {
+func (s sizing) attach(volumes []Volume, instance *volumetype.Instance, need volumetype.IORates) []Volume {
 	volumes = slices.DeleteFunc(volumes, func(v Volume) bool { return v.Vendor != instance.Vendor })
 	for i, v := range volumes {
 		if v.Fit == Insufficient {
 			continue
 		}
-		v.supply = v.supply.on(instance)
-		limits := v.supply.Limits
+		limits := v.limits.On(*instance)
 		v.Restart = s.restartOn(limits.Reads.Sustained, limits.Throughput.Sustained)
 		if shortfall := limits.Shortfall(need); shortfall != nil {
 			v = v.lacking(*shortfall)

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/results/volumetype"
 	"storebench/internal/text/units"
 )
 
@@ -20,9 +22,9 @@ const gib = 1 << 30
 // printedDigits is the number of significant digits of a required rate.
 const printedDigits = 3
 
-// Requirements is what a workload needs from a volume: with less, check fails or finds it short of capacity.
-// It comes from the demand formula and the thresholds of a profile, and involves no measurement. The time of
-// a restart only follows from these, unless the user sets a threshold on it.
+// Requirements is the volume to recommend for a workload. It comes from the formulas and the thresholds of a profile, and
+// includes a margin, so it decides no verdict. The time of a restart only follows from it, unless the user sets a
+// threshold on that.
 type Requirements struct {
 	IOPS       Requirement `json:"iops"`
 	Throughput Requirement `json:"throughput"`    // bytes per second
@@ -79,6 +81,11 @@ func Require(w workload.Workload, thresholds []profiles.Threshold) Requirements 
 	return newSizing(w, thresholds).requirements()
 }
 
+// failing returns the thresholds that a volume must meet to be usable.
+func failing(thresholds []profiles.Threshold) []profiles.Threshold {
+	return slices.DeleteFunc(slices.Clone(thresholds), func(t profiles.Threshold) bool { return t.Level != profiles.LevelFail })
+}
+
 // Amounts are the required values of Requirements, without their reasons. One that is unknown is 0.
 type Amounts struct {
 	IOPS         float64 `json:"iops,omitempty"`
@@ -101,23 +108,6 @@ func (r Requirement) Of(purpose Purpose) float64 {
 		}
 	}
 	return 0
-}
-
-// WithoutMargin returns what a purpose takes of a resource as in a Situation, or 0. For a rate under the steady load, that is
-// the demand itself.
-func (r Requirement) WithoutMargin(purpose Purpose, resource Resource) float64 {
-	i := slices.IndexFunc(r.Needs, func(n Need) bool { return n.Purpose == purpose })
-	switch {
-	case i < 0:
-		return 0
-	case resource == Space:
-		return r.Needs[i].Required
-	case resource == FsyncLatency:
-		return r.Needs[i].Required * workload.Margin
-	case purpose == ForSteadyLoad:
-		return r.Needs[i].Demand
-	}
-	return r.Needs[i].Required / workload.Margin
 }
 
 // strictest returns the requirement that covers all needs. It keeps the highest need for each purpose, and omits those
@@ -147,11 +137,6 @@ type sizing struct {
 	servers    []serverSizing // without their thresholds; see each
 	// demand is that of the server whose I/O has the largest fraction of reads, of which some volume types allow fewer.
 	demand workload.Demand
-	// burst replaces the burst of every server, unless it is 0.
-	burst float64
-	// sharedBy is the number of volumes that the backend of each one limits together, or 0 if they are separate. A replacement
-	// can use all that they have to spare, so each needs only its part of that.
-	sharedBy float64
 }
 
 // serverSizing derives the needs of one server.
@@ -160,7 +145,8 @@ type serverSizing struct {
 	thresholds []profiles.Threshold
 	demand     workload.Demand
 	burst      float64 // bytes; see workload.WritebackBurst
-	sharedBy   float64 // at least 1; see sizing
+	// replacementReads is the bytes for which a publish waits during a replacement.
+	replacementReads float64
 	// quieter is the workload at the highest rates at which its streams read from the volume. A small stream stays in the
 	// page cache only while it is busy, and its volume must also serve the quieter hours.
 	quieter workload.Workload
@@ -178,6 +164,15 @@ func newSizing(w workload.Workload, thresholds []profiles.Threshold) sizing {
 	return s
 }
 
+// withLongQueue returns s for a device that does not limit its queue of writeback, on a kernel that lets dirty pages reach an age.
+func (s sizing) withLongQueue(age time.Duration) sizing {
+	s.servers = slices.Clone(s.servers)
+	for i, server := range s.servers {
+		s.servers[i].burst = max(server.workload.LongQueueBurst(age), server.quieter.LongQueueBurst(age))
+	}
+	return s
+}
+
 // holdTheSame reports whether two servers of one cluster have equally many streams of each group.
 func holdTheSame(a, b workload.Workload) bool {
 	return slices.EqualFunc(a.Streams, b.Streams, func(a, b workload.StreamGroup) bool { return a.Name == b.Name && a.Count == b.Count })
@@ -191,8 +186,6 @@ func byReadFraction(a, b serverSizing) int {
 func (s sizing) each() []serverSizing {
 	servers := slices.Clone(s.servers)
 	for i, server := range servers {
-		servers[i].burst = cmp.Or(s.burst, server.burst)
-		servers[i].sharedBy = max(1, s.sharedBy)
 		servers[i].thresholds = s.thresholds
 		if server.workload.Member != "" {
 			servers[i].thresholds = applyingTo(server.workload, s.thresholds)
@@ -214,9 +207,14 @@ func (s sizing) most(amount func(serverSizing) float64) (most float64) {
 	return most
 }
 
-// newServerSizing returns the sizing of w without thresholds. It has the cold reads of the quieter hours, if those are more.
+// modelOf returns the sizing of w without thresholds, for exactly its rates.
+func modelOf(w workload.Workload) serverSizing {
+	return serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, replacementReads: w.Catchup().WaitBytes(), quieter: w}
+}
+
+// newServerSizing is like modelOf, but has the cold reads of the quieter hours if those are more.
 func newServerSizing(w workload.Workload) serverSizing {
-	s := serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, sharedBy: 1, quieter: w}
+	s := modelOf(w)
 	if !slices.ContainsFunc(w.Streams, workload.StreamGroup.StaysInPageCache) {
 		return s
 	}
@@ -241,13 +239,11 @@ func newServerSizing(w workload.Workload) serverSizing {
 func (s sizing) requirements() Requirements {
 	var iops, throughput, fsyncRates []Need
 	for _, server := range s.each() {
-		startupIOPS, startupThroughput := server.startupNeeds()
-		ownThroughput := slices.Concat(server.throughputNeeds(), startupThroughput)
-		transfers := server.transferNeed(strictest(ownThroughput).Required)
-		ownIOPS := slices.Concat(server.iopsNeeds(), startupIOPS, []Need{transfers})
-		iops = append(iops, server.named(ownIOPS)...)
-		throughput = append(throughput, server.named(ownThroughput)...)
-		fsyncRates = append(fsyncRates, server.named(server.fsyncRateNeeds())...)
+		own := server.needs()
+		transfers := server.transferNeed(strictest(own[volumetype.Throughput]).Required)
+		iops = append(iops, server.named(append(own[volumetype.IOPS], transfers))...)
+		throughput = append(throughput, server.named(own[volumetype.Throughput])...)
+		fsyncRates = append(fsyncRates, server.named(own[volumetype.FsyncLatency])...)
 	}
 	r := Requirements{
 		IOPS:         strictest(iops),

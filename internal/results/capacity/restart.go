@@ -53,8 +53,6 @@ type Restart struct {
 	FailureThreshold int64 `json:"failure_threshold,omitempty"`
 	// Warmup is zero without gets and KV puts.
 	Warmup workload.Warmup `json:"warmup,omitzero"`
-	// Exceeded are the thresholds that these times exceed, of which check will warn.
-	Exceeded []profiles.Threshold `json:"missed_thresholds,omitempty"`
 }
 
 // startupPurposes has the purpose of each metric that times a start.
@@ -71,13 +69,10 @@ func RestartOn(w workload.Workload, iops, throughput float64) Restart {
 // restartOn returns the slowest restart of any server on a volume with the given IOPS and bytes per second.
 func (s sizing) restartOn(iops, throughput float64) (r Restart) {
 	for _, server := range s.servers {
-		seconds := func(metric metrics.Metric) float64 {
-			return server.cpuSeconds(metric) + server.startupWork(metric).Seconds(iops, throughput)
-		}
-		r.Startup = max(r.Startup, seconds(metrics.Startup))
-		if slices.ContainsFunc(server.workload.Streams, isBounded) {
-			r.CrashRecovery = max(r.CrashRecovery, seconds(metrics.CrashRecovery))
-		}
+		clean, _ := server.startSeconds(metrics.Startup, iops, throughput)
+		afterCrash, _ := server.startSeconds(metrics.CrashRecovery, iops, throughput) // 0 if no size is known
+		r.Startup = max(r.Startup, clean)
+		r.CrashRecovery = max(r.CrashRecovery, afterCrash)
 		if server.workload.HasRandomReads() {
 			// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
 			spare := max(1, throughput-server.sequentialLoad())
@@ -91,19 +86,27 @@ func (s sizing) restartOn(iops, throughput float64) (r Restart) {
 	if r.CrashRecovery > 0 {
 		r.FailureThreshold = evaluate.FailureThreshold(r.longestStart())
 	}
-	times := map[metrics.Metric]float64{
-		metrics.ReplacementTime: r.Replacement.Seconds,
-		metrics.Startup:         r.Startup,
-		metrics.CrashRecovery:   r.CrashRecovery,
-		metrics.WarmupWait:      r.Warmup.MaxWait,
-	}
-	for _, t := range s.thresholds {
-		isEstimated := times[t.Metric] > 0
-		if isEstimated && !t.Passes(times[t.Metric]) {
-			r.Exceeded = append(r.Exceeded, t)
-		}
-	}
 	return r
+}
+
+// startSeconds returns the time of a start on a volume. It returns false for a metric that is no such time, and for a start
+// after a crash unless a stream has a known size.
+func (s serverSizing) startSeconds(metric metrics.Metric, iops, throughput float64) (seconds float64, known bool) {
+	switch metric {
+	case metrics.Startup, metrics.CrashRecovery:
+		seconds = s.cpuSeconds(metric) + s.startupWork(metric).Seconds(iops, throughput)
+	case metrics.StartupCached:
+		seconds = s.cpuSeconds(metrics.Startup)
+	case metrics.CrashRecoveryCached:
+		seconds = s.cpuSeconds(metrics.CrashRecovery)
+	default:
+		return 0, false
+	}
+	isClean := metric == metrics.Startup || metric == metrics.StartupCached
+	if !isClean && !slices.ContainsFunc(s.workload.Streams, isBounded) {
+		return 0, false
+	}
+	return seconds, true
 }
 
 // longestStart returns the most seconds for which a server fails its startup probe.
@@ -115,22 +118,21 @@ func (r Restart) longestStart() float64 {
 func (s sizing) catchupVolumes(throughput float64) workload.CatchupVolumes {
 	load := s.most(func(server serverSizing) float64 { return server.demand.Throughput() })
 	throughput = max(1, throughput) // idle streams may require none
-	backend := throughput * max(1, s.sharedBy)
-	return workload.CatchupVolumes{Reads: backend, Writes: backend, Utilization: load / throughput, Shared: s.sharedBy > 1, Fsync: s.fsyncSeconds()}
+	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Fsync: s.fsyncSeconds()}
 }
 
-// fsyncSeconds returns the latency of a typical fsync, or a lower one if the requirements ask for that.
+// requiredFsync returns the latency of a typical fsync, or a lower one if the requirements ask for that.
+func (s sizing) requiredFsync() float64 {
+	rate := s.most(func(server serverSizing) float64 { return strictest(server.needs()[volumetype.FsyncLatency]).Required })
+	return min(workload.TypicalFsyncSeconds, 1/rate)
+}
+
+// fsyncSeconds is requiredFsync if messages wait for fsyncs. Otherwise the latency does not matter to a copy.
 func (s sizing) fsyncSeconds() float64 {
 	if !s.workload.WaitsForFsync() {
 		return workload.TypicalFsyncSeconds
 	}
-	rate := s.most(func(server serverSizing) (most float64) {
-		for _, need := range server.fsyncRateNeeds() {
-			most = max(most, need.Required)
-		}
-		return most
-	})
-	return min(workload.TypicalFsyncSeconds, 1/rate)
+	return s.requiredFsync()
 }
 
 // startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.
@@ -222,13 +224,7 @@ func (s serverSizing) startupNeeds() (iopsNeeds, throughputNeeds []Need) {
 	return iopsNeeds, throughputNeeds
 }
 
-// WarmupThroughput returns the bytes per second, including workload.Margin, with which no get or KV put of w waits for
-// more than maxWait seconds after a reboot.
-func WarmupThroughput(w workload.Workload, maxWait float64) float64 {
-	return withMargin(newSizing(w, nil).most(func(server serverSizing) float64 { return server.warmupThroughput(maxWait) }))
-}
-
-// warmupThroughput is WarmupThroughput without the margin.
+// warmupThroughput returns the bytes per second with which no get or KV put waits for more than maxWait seconds after a reboot.
 func (s serverSizing) warmupThroughput(maxWait float64) float64 {
 	const slowest, fastest = 1, 1e15 // bytes per second
 	forWarmup := workload.Bisect(slowest, fastest, func(throughput float64) bool {

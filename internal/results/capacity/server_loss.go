@@ -4,6 +4,7 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
+	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
 
@@ -66,10 +67,8 @@ func NewServerLoss(w workload.Workload, factor float64, thresholds []profiles.Th
 		Unavailable: workload.Most(allUp, workload.Workload.StreamsWithoutQuorum),
 	}
 	c.addPlacement(allUp.Whole())
-	var limits Assessment
-	limits.compareLimits(oneRemoved)
-	if len(limits.Short) > 0 {
-		c.RemovalExceeds = limits.Short[0].Setting
+	if exceeded := evaluate.ExceededSettings(oneRemoved); len(exceeded) > 0 {
+		c.RemovalExceeds = exceeded[0].Setting()
 	}
 	if c.Partial {
 		return c

@@ -20,7 +20,7 @@ const (
 	SteadyIOPS       SituationKind = iota
 	SteadyThroughput               // for the workload's mix of reads and writes
 	WritebackBurst                 // write throughput
-	Failover                       // IOPS
+	Failover                       // no amounts, because the election is measured
 	Replacement                    // read throughput
 	ServerMemory                   // bytes, during a catch-up if streams are replicated
 )
@@ -42,14 +42,14 @@ func (k SituationKind) Judges(f evaluate.Finding) bool {
 	return f.Metric() == situationMetrics[k]
 }
 
-// Utilization returns the metric of the resource that the situation takes, or "" for the memory.
+// Utilization returns the metric of the resource that the situation takes, or "" if it has none.
 func (k SituationKind) Utilization() metrics.Metric {
 	switch k {
-	case SteadyIOPS, Failover:
+	case SteadyIOPS:
 		return metrics.IOPSUtilization
 	case SteadyThroughput, WritebackBurst, Replacement:
 		return metrics.ThroughputUtilization
-	case ServerMemory:
+	case Failover, ServerMemory:
 	}
 	return ""
 }
@@ -61,7 +61,7 @@ func (k SituationKind) IsSteady() bool { return k == SteadyIOPS || k == SteadyTh
 type Situation struct {
 	Kind SituationKind
 	// Needs is what the steady load causes, or what any other situation takes to stay within its strictest threshold. Has is
-	// what was measured, or the user's limit on the memory. Each is 0 if it is unknown, or does not explain the Finding.
+	// what was measured, or the user's limit on the memory. Each is 0 if it is unknown.
 	Needs, Has float64
 	// AtLeast marks Has as a lower bound.
 	AtLeast bool
@@ -95,15 +95,18 @@ func (s Situations) Of(f evaluate.Finding) *Situation {
 	return &s.Rows[i]
 }
 
-// SituationsOf returns the situations of the volumes of a check. combined is nil for a single volume.
-func SituationsOf(volumes []evaluate.Judged, combined []evaluate.CombinedCapacity) (s Situations) {
-	pool := poolOfWorst(volumes, combined)
+// SituationsOf returns the situations of the volumes of a check, of which worst decides. combined is nil for a single volume.
+func SituationsOf(worst evaluate.Judged, volumes []evaluate.Judged, combined []evaluate.CombinedCapacity) (s Situations) {
+	pool := poolOf(worst.Run, volumes, combined)
 	s.Pooled = len(pool)
 	for kind := SteadyIOPS; kind <= ServerMemory; kind++ {
+		// A replacement already has the whole backend.
+		addsUp := pool != nil && (kind.IsSteady() || kind == WritebackBurst)
 		rows := situationsOn(volumes, kind)
-		// A replacement already has the whole backend, and each server has its own memory.
-		addsUp := pool != nil && kind != Replacement && kind != ServerMemory
-		if addsUp {
+		switch {
+		case kind == ServerMemory:
+			rows = situationsOn([]evaluate.Judged{worst}, kind)
+		case addsUp:
 			rows = situationsOn(pool, kind)
 		}
 		if rows == nil {
@@ -113,15 +116,15 @@ func SituationsOf(volumes []evaluate.Judged, combined []evaluate.CombinedCapacit
 		if addsUp {
 			row = row.withTotalOf(rows, len(pool))
 		}
-		s.Rows = append(s.Rows, row.withoutContradiction())
+		s.Rows = append(s.Rows, row)
 	}
 	return s
 }
 
-// poolOfWorst returns the volumes that share a limit with the worst one, including that, or nil.
-func poolOfWorst(volumes []evaluate.Judged, combined []evaluate.CombinedCapacity) []evaluate.Judged {
+// poolOf returns the volumes that share a limit with that of a run, including that, or nil.
+func poolOf(run *results.Run, volumes []evaluate.Judged, combined []evaluate.CombinedCapacity) []evaluate.Judged {
 	for _, c := range combined {
-		if slices.Contains(c.SharedBy, evaluate.Worst(volumes).Run.Name) {
+		if slices.Contains(c.SharedBy, run.Name) {
 			isOutside := func(v evaluate.Judged) bool { return !slices.Contains(c.SharedBy, v.Run.Name) }
 			return slices.DeleteFunc(slices.Clone(volumes), isOutside)
 		}
@@ -136,7 +139,11 @@ func worstSituationFirst(a, b Situation) int {
 		}
 		return s.Finding.Outcome.Status()
 	}
-	return cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(b.Used(), a.Used()), cmp.Compare(b.Needs, a.Needs))
+	byAmounts := cmp.Or(cmp.Compare(status(b), status(a)), cmp.Compare(b.Used(), a.Used()), cmp.Compare(b.Needs, a.Needs))
+	if byAmounts != 0 || a.Finding == nil || b.Finding == nil {
+		return byAmounts
+	}
+	return evaluate.BySeverity(*a.Finding, *b.Finding)
 }
 
 // withTotalOf returns s with the sums of the rows of some number of volumes. It has no amounts unless each volume has.
@@ -150,21 +157,6 @@ func (s Situation) withTotalOf(rows []Situation, volumes int) Situation {
 		s.Needs += row.Needs
 		s.Has += row.Has
 		s.AtLeast = s.AtLeast || row.AtLeast
-	}
-	return s
-}
-
-// withoutContradiction drops the amounts of a model if a measurement shows otherwise. For example, slow fsyncs delay an
-// election on a volume with ample IOPS.
-func (s Situation) withoutContradiction() Situation {
-	if s.Finding == nil || s.Kind.IsSteady() || s.Kind == ServerMemory {
-		return s
-	}
-	failsDespiteReserve := s.Finding.IsFault() && s.Used() < 1
-	passesDespiteShortage := s.Finding.Outcome == evaluate.Passed && s.Used() > 1
-	if failsDespiteReserve || passesDespiteShortage {
-		s.Needs = 0
-		s.Has = 0
 	}
 	return s
 }
@@ -208,23 +200,10 @@ func (s *Situation) setAmounts(v evaluate.Verdict) {
 			s.Needs, s.Has = evaluate.Finding{Uses: uses}.NeededAndMeasured()
 			s.AtLeast = slices.ContainsFunc(uses, func(u evaluate.Use) bool { return u.Capacity.AtLeast })
 		}
-	case s.Finding == nil, seconds == 0:
-	case s.Kind == WritebackBurst:
-		s.compareWith(metrics.WriteThroughput, evaluate.WritebackBurst(run)/seconds)
-	case s.Kind == Failover && v.Demand != nil:
-		s.compareWith(metrics.WriteIOPS, v.Demand.WriteIOPS+v.Demand.ReadIOPS+run.Workload.Demand().ElectionWrites/seconds)
-	case s.Kind == Replacement:
-		s.Needs, s.Has = evaluate.ReplacementReads(run, seconds)
-		s.AtLeast = evaluate.SustainedCapacityOf(run, metrics.ReadThroughput).AtLeast
-	}
-}
-
-// compareWith sets a need, and the measured rate that serves it.
-func (s *Situation) compareWith(rate metrics.Metric, needs float64) {
-	if c := evaluate.SustainedCapacityOf(s.Run, rate); c.Value > 0 {
-		s.Needs = needs
-		s.Has = c.Value
-		s.AtLeast = c.AtLeast
+	case s.Finding != nil && s.Finding.Wait != nil && seconds > 0:
+		s.Needs = s.Finding.Wait.RateFor(seconds)
+		s.Has = s.Finding.Wait.Throughput
+		s.AtLeast = s.Finding.ValueKind == evaluate.UpperBound
 	}
 }
 
@@ -238,19 +217,17 @@ func (s *Situation) setMemory(v evaluate.Verdict) {
 	case s.Finding != nil && s.Finding.Reason == evaluate.LowGoMemLimit:
 		s.Needs = s.Finding.Bound
 		s.Has = float64(server.GoMemLimit)
-	case s.Finding != nil:
-		s.Needs = s.Finding.Bound
-	case v.Demand != nil && (server.HasMemoryLimit() || evaluate.ReplacementOf(s.Run) != nil):
-		s.Needs = evaluate.MemoryNeedOf(s.Run, 0).Catchup.WithGoMemLimit
+	case s.Finding != nil && s.Finding.Reason == evaluate.LacksGoMemLimit:
+		s.Needs = evaluate.MemoryNeedOf(s.Run).Catchup.WithoutGoMemLimit
+	case s.Finding != nil, v.Demand != nil && (server.HasMemoryLimit() || evaluate.ReplacementOf(s.Run) != nil):
+		s.Needs = evaluate.MemoryNeedOf(s.Run).Catchup.WithGoMemLimit
 	}
 }
 
-// strictestThreshold returns the lowest value of the run's thresholds on a metric, or 0 if it has none. As in a Fix, a
-// user's threshold on a latency does not count, because no rate assures that.
+// strictestThreshold returns the lowest value of the run's thresholds on a metric, or 0 if it has none.
 func strictestThreshold(run *results.Run, metric metrics.Metric) (lowest float64) {
 	for _, t := range run.Thresholds {
-		isObjective := t.Custom && metric.Is(metrics.Histogram)
-		if t.Metric == metric && !isObjective && (lowest == 0 || t.Value < lowest) {
+		if t.Metric == metric && (lowest == 0 || t.Value < lowest) {
 			lowest = t.Value
 		}
 	}

@@ -82,14 +82,15 @@ func (t Trial) Overruled(trials []Trial) bool {
 	return t.Status == results.Warn && slices.ContainsFunc(trials, passedSameLoad)
 }
 
-// judged returns t with its Status, and the reasons for that. It leaves out the warnings of the same checks as ignored.
+// judged returns t with its Status, and the reasons for that. It leaves out the warnings of the same checks as ignored,
+// and the memory, which says nothing about the volume.
 func (t Trial) judged(ignored []evaluate.Finding) Trial {
 	t.Status = results.Pass
 	t.MachineLimit = ""
 	t.Problems = nil
 	t.Bottleneck = nil
 	t.addProblems(slices.DeleteFunc(t.verdict.Problems(), func(f evaluate.Finding) bool {
-		return f.Outcome == evaluate.Warned && hasFindingLike(ignored, f)
+		return f.Rule == evaluate.RuleMemory || f.Outcome == evaluate.Warned && hasFindingLike(ignored, f)
 	}))
 	demand := evaluate.DemandOf(t.Run)
 	if t.needsWholeLoad && demand != nil && demand.Fraction < 1 {

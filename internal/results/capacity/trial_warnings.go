@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 )
@@ -35,10 +36,11 @@ func followsFromSize(run *results.Run, f evaluate.Finding) bool {
 	}
 	idle := scaledRun(run, minGrowth)
 	switch {
-	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleStorageLimit, f.Rule == evaluate.RuleMemory:
+	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleStorageLimit, f.Rule == evaluate.RuleAssets:
 		return hasFindingLike(evaluate.Run(idle).With(evaluate.Warned), f)
-	case f.Metric() == metrics.ReplacementWait:
-		return !f.Threshold.Passes(evaluate.WaitWithoutLoad(idle))
+	case f.Metric() == metrics.ReplacementWait && f.Wait != nil:
+		withoutLoad := workload.Task{Work: idle.Workload.Catchup().WaitBytes()}
+		return !f.Threshold.Passes(withoutLoad.Seconds(f.Wait.Throughput))
 	case (f.Metric() == metrics.CrashRecovery || f.Metric() == metrics.ReplacementTime) && f.Value != nil:
 		remaining := float64(idle.Workload.StoreSize()) / float64(run.Workload.StoreSize())
 		return remaining >= 1/SameSize || !f.Threshold.Passes(*f.Value*remaining)

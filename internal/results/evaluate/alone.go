@@ -46,9 +46,9 @@ func AloneRounds(check *results.Check) (rounds []AloneRound) {
 	return rounds
 }
 
-// mayBeShort reports whether a volume of a check has not passed a threshold on its rates.
+// mayBeShort reports whether a volume of a check has not passed a threshold on its rates, or the memory may be too low for them.
 func mayBeShort(check *results.Check) bool {
-	return slices.ContainsFunc(Volumes(check), func(v Judged) bool {
+	return len(enoughMemory(check.Volumes[0])) > 0 || slices.ContainsFunc(Volumes(check), func(v Judged) bool {
 		return slices.ContainsFunc(v.Verdict.Problems(), Finding.AboutShortage)
 	})
 }

@@ -42,9 +42,10 @@ func (n ClusterNeed) String() string {
 	return fmt.Sprintf("%d servers need %s IOPS and %s in all", n.Servers, formatCount(n.IOPS), formatThroughput(n.Throughput))
 }
 
-// loadOfAllServers returns the need of all servers for a rate, as a multiple of the need of the tested volumes.
+// loadOfAllServers returns the need of all servers for a rate, as a multiple of the need of the tested volumes. run
+// must be a result of sharingBackend.
 func loadOfAllServers(run *results.Run, rate metrics.Metric) float64 {
-	factors := run.Workload.ClusterFactors()
+	factors := run.Assumed.Servers
 	factor := factors.Throughput
 	if rate == metrics.WriteIOPS {
 		factor = factors.IOPS
@@ -61,6 +62,7 @@ func lacksServers(run *results.Run) bool {
 func sharingBackend(run *results.Run) *results.Run {
 	shared := *run
 	shared.Assumed.SharedBackend = !run.Together() || lacksServers(run)
+	shared.Assumed.Servers = run.Workload.ClusterFactors()
 	return &shared
 }
 
@@ -78,7 +80,7 @@ func backendUtilization(run *results.Run) (highest derivation, found bool) {
 			continue
 		}
 		d, measured := check.derive(shared)
-		if !measured && t.Metric == metrics.ReplacementWait { // an overloaded volume ends its run before the catch-up
+		if !measured && check.ofReplacement { // an overloaded volume ends its run before the catch-up
 			continue
 		}
 		if !measured {
@@ -118,7 +120,10 @@ func isAloneOn(run *results.Run, kind system.Backend) bool {
 
 // onPooledBackend returns a copy of run that shares its backend with the other servers, or nil unless it may.
 func onPooledBackend(run *results.Run) []*results.Run {
-	if !isAloneOn(run, system.PooledBackend) {
+	mayShare := func(c CombinedCapacity) bool { return c.Limit != SeparateLimits }
+	hasMoreServers := run.Prediction != nil && run.Together() && lacksServers(run)
+	crowdsPool := hasMoreServers && slices.ContainsFunc(CombinedCapacities(run.Whole()), mayShare)
+	if !isAloneOn(run, system.PooledBackend) && !crowdsPool {
 		return nil
 	}
 	return []*results.Run{sharingBackend(run)}
@@ -126,10 +131,12 @@ func onPooledBackend(run *results.Run) []*results.Run {
 
 // hiddenBackendCondition returns a finding if the verdict on a virtual disk holds only as long as the other servers do
 // not share its backend. Nearly every virtual machine has such a disk, so that does not change the verdict.
-func hiddenBackendCondition(run *results.Run, findings []Finding, others []unknown) []Finding {
-	if !isAloneOn(run, system.HiddenBackend) || DemandOf(run) == nil {
+func hiddenBackendCondition(run *results.Run, findings []Finding) []Finding {
+	if !mayHaveUnknowns(run, findings) || !isAloneOn(run, system.HiddenBackend) || DemandOf(run) == nil {
 		return nil
 	}
+	others := unknownsOf(run)
+	findings = slices.Concat(findings, problemsInWorstCase(run, findings, others...))
 	hidden := unknown{RuleBackend, func(run *results.Run) []*results.Run { return []*results.Run{sharingBackend(run)} }}
 	if worstStatus(problemsInWorstCase(run, findings, append(slices.Clip(others), hidden)...)) <= results.Warn {
 		return nil

@@ -24,8 +24,8 @@ type Capacity struct {
 	Readings measure.Readings `json:"-"`
 }
 
-// measured reports whether any round counts for the capacity.
-func (c Capacity) measured() bool { return len(c.Readings) > 0 }
+// measured reports whether the capacity is known: from any round, or from the speed that a prediction gives.
+func (c Capacity) measured() bool { return len(c.Readings) > 0 || c.Value > 0 }
 
 // CapacityOf returns the capacity that the rounds of a metric show.
 func CapacityOf(rec *results.Recording, metric metrics.Metric) Capacity {
@@ -61,7 +61,51 @@ func limitedByGenerator(r measure.Reading) bool {
 // SustainedCapacityOf returns the capacity by which a run is judged: its CapacityOf, within what the types of its
 // volume and its instance sustain.
 func SustainedCapacityOf(run *results.Run, metric metrics.Metric) Capacity {
-	return asAssumed(run, limitedToType(run, CapacityOf(&run.Recording, metric)))
+	if !hasGivenSpeed(run) {
+		return asAssumed(run, limitedToType(run, CapacityOf(&run.Recording, metric)))
+	}
+	rate := run.Prediction.Volume.Throughput
+	if metric == metrics.WriteIOPS {
+		rate = run.Prediction.Volume.IOPS
+	}
+	return limitedToType(run, Capacity{Metric: metric, SustainedRate: measure.SustainedRate{Low: rate, Value: rate, High: rate}})
+}
+
+// SpeedOf returns the speed by which the volume of a run is judged. Its throughput is the lower of the writes and the reads.
+// What was not measured is 0.
+func SpeedOf(run *results.Run) results.Speed {
+	speed := ratesOf(run)
+	speed.Fsync = medianFsync(run)
+	speed.FsyncUnknown = hasGivenSpeed(run) && run.Prediction.Volume.FsyncUnknown
+	return speed
+}
+
+// ratesOf is SpeedOf without the latency.
+func ratesOf(run *results.Run) results.Speed {
+	return results.Speed{IOPS: SustainedCapacityOf(run, metrics.WriteIOPS).Value, Throughput: lowerThroughput(run).Value}
+}
+
+// medianFsync returns the seconds of a median fsync on the volume of a run, or 0 if that is unknown.
+func medianFsync(run *results.Run) float64 {
+	if hasGivenSpeed(run) {
+		return run.Prediction.Volume.Fsync
+	}
+	if run.Prediction != nil {
+		return run.Prediction.Tested.Fsync
+	}
+	if fsyncs := run.Rounds.Readings(metrics.Fsync).Merged(); fsyncs.Count() > 0 {
+		return fsyncs.Quantile(0.5)
+	}
+	return 0
+}
+
+// lowerThroughput returns the lower of the write and the read throughput of a run.
+func lowerThroughput(run *results.Run) Capacity {
+	writes := SustainedCapacityOf(run, metrics.WriteThroughput)
+	if reads := SustainedCapacityOf(run, metrics.ReadThroughput); reads.measured() && reads.Value < writes.Value {
+		return reads
+	}
+	return writes
 }
 
 // asAssumed returns a capacity as it is in the case that a copy of a run stands for.

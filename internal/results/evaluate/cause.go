@@ -16,7 +16,7 @@ func (c *decision) findCause() cause.Cause {
 	if c.run.ChecksCluster() {
 		return cause.InCluster(c.run, c.Metric(), c.Scope, exceeding)
 	}
-	if c.Reason == LimitedByType { // whatever happened during the measurement
+	if c.Reason == LimitedByType || hasGivenSpeed(c.run) { // whatever happened during the measurement
 		return cause.Cause{Name: cause.Device}
 	}
 	if c.Metric().Is(metrics.Memory) { // neither the volume nor the CPUs explain memory use

@@ -105,7 +105,7 @@ func thresholdsAfter(run *results.Run, seconds float64) Verdict {
 	endOfTime := run.Started.Add(math.MaxInt64)
 	later := *run
 	later.Rounds = run.Rounds.Between(from, endOfTime)
-	return Verdict{Findings: applyThresholds(&later)}
+	return Verdict{Findings: applyThresholds(&later, thresholdsOf(&later)...)}
 }
 
 // findSlowdown returns the largest significant slowdown of a run, and false if there is none.

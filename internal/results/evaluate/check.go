@@ -30,14 +30,20 @@ type Check struct {
 	Kind  Kind
 
 	// A probe measures a metric, and the runner records an incident. Any other check has one of these two functions.
-	// derive computes a metrics.Derived metric, and returns false if one of its inputs was not measured.
-	derive func(*results.Run) (derivation, bool)
+	// derive computes a metrics.Derived metric.
+	derive deriver
 	// rule returns the findings about a run as a whole, given those of the thresholds and of the earlier rules.
 	rule func(*results.Run, []Finding) []Finding
 	// withoutDemand marks a derived metric that does not need the workload to run.
 	withoutDemand bool
 	// onClusters marks a rule that applies to a running cluster too.
 	onClusters bool
+	// ofWholeCheck marks a rule that is about the servers or the history. It marks no volume, and ends no run early.
+	ofWholeCheck bool
+	// ofWorkload marks a rule that needs no measurement under load, and so applies to a prediction as it is.
+	ofWorkload bool
+	// ofReplacement marks a metric about the replacement of a server, rather than about the load.
+	ofReplacement bool
 
 	// Problem is the headline of a run whose worst finding is of this check.
 	Problem Problem

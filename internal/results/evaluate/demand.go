@@ -41,6 +41,9 @@ const saturatedUtilizationWithStalls = 0.5
 
 // DemandOf returns the I/O that the recorded workload needs on a server, or nil if no step measured it.
 func DemandOf(run *results.Run) *MeasuredDemand {
+	if run.Prediction != nil {
+		return demandFrom(run.Prediction.Demand)
+	}
 	rec := &run.Recording
 	median := func(m metrics.Metric) float64 { return rec.Rounds.Readings(m).Median() }
 	step := rec.StepOf(metrics.DemandProcessIOPS)
@@ -61,6 +64,14 @@ func DemandOf(run *results.Run) *MeasuredDemand {
 		return nil
 	}
 	return d
+}
+
+// demandFrom returns a demand of the model in the form of a measured one.
+func demandFrom(d workload.Demand) *MeasuredDemand {
+	return &MeasuredDemand{
+		WriteIOPS: d.WriteIOPS, ReadIOPS: d.ReadIOPS, WriteThroughput: d.WriteThroughput, ReadThroughput: d.ReadThroughput,
+		Fsyncs: d.Fsyncs, RandomReads: d.RandomReads, Fraction: 1,
+	}
 }
 
 // neededWriteIOPS returns the write IOPS that a workload needs beside its reads and fsyncs per second, and the metric that
@@ -107,6 +118,9 @@ func hasUnsyncedMessages(w workload.Workload) bool {
 // overstatesIOPS reports whether the IOPS of a run are only an upper bound, because it does not show how many commits its
 // fsyncs have shared.
 func overstatesIOPS(run *results.Run) bool {
+	if run.Prediction != nil {
+		return run.Workload.WaitsForFsync()
+	}
 	return keptUpWithFsyncs(run) && !countsRequests(&run.Recording)
 }
 

@@ -11,6 +11,8 @@
 // Knowing less never improves a verdict. A threshold on a rate must hold at the low end of its measure.SustainedRate, and a
 // fact that the run does not show counts with its worst case (unknown.go).
 //
+// A load that has not run gets the same rules. The model only supplies its values (predicted.go).
+//
 // The verdict is the worst finding, and at best Incomplete without the evidence that its promise needs (evidence.go).
 package evaluate
 
@@ -36,18 +38,29 @@ type Verdict struct {
 }
 
 // Run returns the verdict of one volume or of a running cluster. That of a whole check is the Worst of its Volumes.
-func Run(run *results.Run) Verdict { return withoutGate(run).withGate(run) }
+func Run(run *results.Run) Verdict { return ofVolume(run).withWholeCheck(run) }
 
-// withGate adds the regression gate of a run, which is about its whole check, to the verdict of its volume.
-func (v Verdict) withGate(run *results.Run) Verdict {
-	findings := regression(run)
+// withWholeCheck adds the findings that are about no single volume: those on the servers, and the regression gate.
+func (v Verdict) withWholeCheck(run *results.Run) Verdict {
+	return v.Adding(applyRules(run, nil, func(c Check) bool { return c.ofWholeCheck })...)
+}
+
+// Adding returns v with more findings, which can only make its status worse.
+func (v Verdict) Adding(findings ...Finding) Verdict {
 	v.Findings = slices.Concat(v.Findings, findings)
 	v.Status = max(v.Status, worstStatus(findings))
 	return v
 }
 
-// withoutGate returns the verdict of the volume itself.
-func withoutGate(run *results.Run) Verdict {
+// Problems returns the findings that keep a run from passing. It is much faster than Run, for a search over many loads.
+func Problems(run *results.Run) Verdict {
+	findings := knownFindings(run)
+	v := Verdict{Findings: append(findings, judgeUnknowns(run, findings)...)}.withWholeCheck(run)
+	return Verdict{Status: v.MeasuredStatus(), Findings: v.Problems()}
+}
+
+// ofVolume returns the verdict of the volume itself.
+func ofVolume(run *results.Run) Verdict {
 	v := Verdict{Durability: run.Volume.Durability.State}
 	if !run.ChecksCluster() && !run.Host.Qualifies() { // the checks assume measurements that this system cannot make
 		v.Findings = append(Incidents(run, run.Incidents), Finding{Rule: RulePlatform, Outcome: Inconclusive})
@@ -56,6 +69,7 @@ func withoutGate(run *results.Run) Verdict {
 	}
 	v.Findings = knownFindings(run)
 	v.Findings = append(v.Findings, judgeUnknowns(run, v.Findings)...)
+	v.Findings = append(v.Findings, hiddenBackendCondition(run, v.Findings)...)
 	blameThinPool(run.Volume, v.Findings)
 
 	if v.Has(RuleNoopSync) && !v.Durability.AtRisk() {
@@ -79,7 +93,11 @@ func withoutGate(run *results.Run) Verdict {
 
 // knownFindings returns the findings on what a run shows or assumes.
 func knownFindings(run *results.Run) []Finding {
-	return applyRules(run, append(Incidents(run, run.Incidents), applyThresholds(run)...))
+	if run.Prediction != nil {
+		return predictedFindings(run)
+	}
+	findings := append(Incidents(run, run.Incidents), applyThresholds(run, thresholdsOf(run)...)...)
+	return applyRules(run, findings, func(c Check) bool { return !c.ofWholeCheck })
 }
 
 // MeasuredStatus returns the status of the worst finding. It ignores Missing, so it promises nothing.
@@ -91,6 +109,20 @@ func worstStatus(findings []Finding) results.Status {
 		status = max(status, f.Outcome.Status())
 	}
 	return status
+}
+
+// StatusOf returns the status of the worst of the findings that are selected.
+func (v Verdict) StatusOf(selected func(Finding) bool) results.Status {
+	return worstStatus(slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return !selected(f) }))
+}
+
+// WorseThan returns the problems that v has and other lacks, or has with a better status. The most important is first.
+func (v Verdict) WorseThan(other Verdict) []Finding {
+	return slices.DeleteFunc(v.Problems(), func(f Finding) bool {
+		return slices.ContainsFunc(other.Findings, func(known Finding) bool {
+			return sameCheck(f, known) && known.Outcome.Status() >= f.Outcome.Status()
+		})
+	})
 }
 
 // Has reports whether a rule has a problem.

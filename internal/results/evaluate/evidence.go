@@ -68,6 +68,9 @@ func missingEvidence(run *results.Run) Missing {
 		required = run.BuiltInThresholds()
 	}
 	m := MissingFor(run.Workload, run.Thresholds, required)
+	if !wasMeasured(run) {
+		return m
+	}
 	m.Steps = run.SkippedSteps()
 	if seconds, ran := loadSeconds(run); ran && math.Round(seconds) < MinLoad.Seconds() {
 		m.ShortLoad = &seconds
@@ -83,7 +86,7 @@ func missingEvidence(run *results.Run) Missing {
 			m.Metrics = append(m.Metrics, metric)
 		}
 	}
-	if lacksGroup(run) {
+	if lacksGroup(testedRun(run)) {
 		m.Metrics = append(m.Metrics, metrics.Backlog)
 	}
 	return m

@@ -87,7 +87,7 @@ func hasOrSustains(run *results.Run, f Finding) string {
 	if slices.ContainsFunc(f.Uses, Use.ofOneStream) {
 		return "a stream, which loads one block at a time, reaches"
 	}
-	if LimitedByInstance(run, f) {
+	if limitedByInstance(run, f) {
 		return "without burst credits, this " + run.KnownType().Instance.Name + " instance sustains"
 	}
 	if f.Reason == LimitedByType {
@@ -207,6 +207,10 @@ func storageLimitImpact(run *results.Run, f Finding) string {
 		text += " if the consumers of its queues stop"
 	}
 	return text
+}
+
+func assetsEvidence(_ *results.Run, f Finding) string {
+	return fmt.Sprintf("A server has up to %s replicated streams and consumers, and max_ha_assets is %s", formatCount(f.Bound), formatCount(*f.Value))
 }
 
 func regressionProblem(_ *results.Run, f Finding) Claim {

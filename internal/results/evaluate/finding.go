@@ -47,8 +47,14 @@ type Finding struct {
 	// Uses are the demands and capacities that add up to Value. They are set only for a utilization metric, which is
 	// the fraction of the volume's capacity that the workload uses.
 	Uses []Use `json:"uses,omitempty"`
+	// Wait is set for a modeled wait. LimitedBy is the property of the volume that sets any computed value.
+	Wait      *Wait          `json:"-"`
+	LimitedBy metrics.Metric `json:"-"`
 	// Readings are the readings that a threshold was evaluated on, and Exceeding are those that exceeded it.
 	Readings, Exceeding measure.Readings `json:"-"`
+
+	// duringCatchup marks a finding of RuleMemory if the memory suffices for the load.
+	duringCatchup bool
 }
 
 // ValueKind is the relation of an observed value to the true value.
@@ -103,6 +109,7 @@ const (
 	RuleStalls       Rule = "recurring-stalls"
 	RuleSpace        Rule = "free-space"
 	RuleStorageLimit Rule = "storage-limit"
+	RuleAssets       Rule = "ha-assets"
 	RuleMemory       Rule = "server-memory"
 	RuleFullLoad     Rule = "full-load"
 	RuleEveryServer  Rule = "every-server"
@@ -110,6 +117,8 @@ const (
 	RulePlatform     Rule = "platform"
 	// RuleRecommended requires a plan to find a load that the volume sustains.
 	RuleRecommended Rule = "load-recommended"
+	// RuleGrowth is about a problem that a growing load has later in the planned period.
+	RuleGrowth Rule = "growth"
 )
 
 // The rules on facts that a run may not show; see unknown.go.
@@ -240,6 +249,12 @@ func (f Finding) IsOverload() bool {
 	return f.Metric().Is(metrics.Utilization) && f.Value != nil && *f.Value >= 1
 }
 
+// AboutReplacement reports whether f concerns only the replacement of a server. Any other finding concerns the load.
+func (f Finding) AboutReplacement() bool { return f.Check().ofReplacement || f.duringCatchup }
+
+// AboutOneVolume reports whether f is about its volume, rather than about the servers or the whole check.
+func (f Finding) AboutOneVolume() bool { return !f.Check().ofWholeCheck }
+
 // AboutColdStart reports whether f concerns the time after a restart rather than steady load.
 func (f Finding) AboutColdStart() bool { return f.Check().Kind == Restart }
 
@@ -327,16 +342,7 @@ func BySeverity(a, b Finding) int {
 		cmp.Compare(a.rank(), b.rank()),
 		cmp.Compare(b.Outcome.Status(), a.Outcome.Status()), // only differs between findings about durability
 		cmp.Compare(marginA, marginB),
-		cmp.Compare(b.neededMemory(), a.neededMemory()),
 	)
-}
-
-// neededMemory returns the bytes that a finding of RuleMemory asks for, and 0 for any other.
-func (f Finding) neededMemory() float64 {
-	if f.Rule != RuleMemory {
-		return 0
-	}
-	return f.Bound
 }
 
 // sortingStatus returns the status by which BySeverity sorts f. A durability warning counts as inconclusive,
@@ -369,11 +375,11 @@ func (f Finding) rank() int {
 		return rankUndecided
 	case f.Rule == RuleRegression:
 		return rankRegression
-	case !f.IsThreshold() && !f.IsIncident(results.Aborted):
+	case !f.IsThreshold() && !f.IsIncident(results.Aborted) && !f.AboutReplacement():
 		return rankRunRule
 	case f.AboutColdStart(), f.Check().Kind == Recovery:
 		return rankRestart
-	case f.Metric() == metrics.ReplacementWait:
+	case f.AboutReplacement():
 		return rankReplacement
 	case f.AboutCapacity() && f.Check().Kind != Queue && f.exceedsThreshold():
 		return rankShortage

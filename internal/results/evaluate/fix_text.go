@@ -108,17 +108,16 @@ func allowSlowStart(readLess string) Text {
 		case f.Threshold.Custom: // more patience does not meet the user's objective
 			return readLess
 		case onKubernetes(run):
-			return fmt.Sprintf("raise the startup probe's failureThreshold to %d (container.merge.startupProbe in the "+
-				"Helm chart), or %s", periods, readLess)
+			return fmt.Sprintf("raise the startup probe's failureThreshold to %d, or %s", periods, readLess)
 		}
 		return "allow " + units.FormatElapsed(float64(periods*ProbePeriodSeconds)) + " for a start, or " + readLess
 	}
 }
 
-func addSpace(run *results.Run, f Finding) string {
-	fix := "use a volume with " + formatBytes(f.Bound) + " free"
+func needLessSpace(run *results.Run, _ Finding) string {
+	fix := "store less"
 	if run.Workload.ReservesMoreThanStored() {
-		fix += ", or lower max_bytes"
+		fix = "lower max_bytes"
 	}
 	if run.GivenVolumeSize == 0 {
 		fix += ". If this is only a test volume, give the size of the real one with --volume-size"
@@ -130,6 +129,10 @@ func raiseStorageLimit(_ *results.Run, f Finding) string {
 	// The size has no space or comma, so that it can be copied into nats.conf.
 	gibibytes := math.Ceil(float64(f.Storage.Required()) / (1 << 30))
 	return fmt.Sprintf("raise %s to at least %.0fGiB, or lower the streams' limits", f.Storage.Setting(), gibibytes)
+}
+
+func raiseAssetLimit(_ *results.Run, f Finding) string {
+	return fmt.Sprintf("raise max_ha_assets to at least %.0f, or use fewer consumers", f.Bound)
 }
 
 func regressionFix(_ *results.Run, f Finding) string {

@@ -30,7 +30,7 @@ func thresholdsOf(run *results.Run) []profiles.Threshold {
 
 // syncedIOPSThreshold returns the threshold on the IOPS of a run, if its messages wait for fsyncs.
 func syncedIOPSThreshold(run *results.Run) (_ profiles.Threshold, applies bool) {
-	measuresIOPS := run.StepOf(metrics.IOPSUtilization).Name != ""
+	measuresIOPS := run.StepOf(metrics.IOPSUtilization).Name != "" || !wasMeasured(run)
 	if !run.Workload.WaitsForFsync() || !measuresIOPS {
 		return profiles.Threshold{}, false
 	}

@@ -17,10 +17,10 @@ func CertainFailure(check *results.Check) (certain bool, suspect string) {
 	if AwaitsSaturation(check) {
 		lacksIOPS := func(f Finding) bool { return f.Metric() == metrics.IOPSUtilization }
 		// Several volumes must also show whether they share their limit.
-		return len(check.Volumes) == 1 && slices.ContainsFunc(Run(check.Volumes[0]).With(Failed), lacksIOPS), ""
+		return len(check.Volumes) == 1 && slices.ContainsFunc(ofVolume(check.Volumes[0]).With(Failed), lacksIOPS), ""
 	}
 	for _, one := range check.Volumes {
-		for _, f := range Run(one).With(Failed) {
+		for _, f := range ofVolume(one).With(Failed) {
 			if irreversible(one, f) {
 				return true, ""
 			}
@@ -50,8 +50,6 @@ func irreversible(run *results.Run, f Finding) bool {
 	switch {
 	case f.Rule == RuleSlowdown: // the volume may recover
 		return false
-	case f.Rule == RuleMemory: // the failure would stand, but its fix depends on the throughput
-		return roundsMeasured(run, run.StepOf(metrics.ReadThroughput)) > 0
 	case !f.IsThreshold(), worstRoundDecides(f.Threshold):
 		return true
 	}
@@ -71,7 +69,7 @@ const maxSamplingSeconds = 150
 // nil if the run has failed, or if it has an inconclusive finding that more rounds cannot decide.
 func UndecidedSteps(check *results.Check) (names []string) {
 	for _, one := range check.Volumes {
-		v := Run(one)
+		v := ofVolume(one)
 		if v.Status == results.Fail {
 			return nil
 		}

@@ -43,6 +43,11 @@ func RandomReadsOf(run *results.Run) *RandomReads {
 		readings := rec.Rounds.Readings(metrics.BlockLoad).Of(w.Scope(i))
 		stream := Capacity{Metric: metrics.BlockLoad, Readings: readings}
 		stream.Value = readings.Median()
+		if hasGivenSpeed(run) || run.Prediction != nil && len(readings) == 0 {
+			stream = r.volume
+			stream.Metric = metrics.BlockLoad
+			stream.Value *= workload.StreamEfficiency
+		}
 		lacksBlockLoads := g.HasRandomReads() && stream.Value <= 0
 		if lacksBlockLoads {
 			return nil

@@ -1,6 +1,6 @@
 package evaluate
 
-// This file judges the replacement of a server: how long clients wait, how long it takes, and how much memory it needs.
+// This file judges the replacement of a server: how long clients wait, and how long it takes.
 // A run has the reads of a leader for a few seconds, so the figures come from the model in package workload, with the
 // measured rates.
 
@@ -27,8 +27,8 @@ func catchupVolumesOf(run *results.Run) (_ workload.CatchupVolumes, ok bool) {
 	}
 	readFactor, writeFactor := WholeBackendFactor(run, reads), WholeBackendFactor(run, writes)
 	var fsync float64
-	if fsyncs := run.Rounds.Readings(metrics.Fsync).Merged(); fsyncs.Count() > 0 {
-		fsync = fsyncs.Quantile(0.5)
+	if run.Workload.WaitsForFsync() {
+		fsync = medianFsync(run)
 	}
 	return workload.CatchupVolumes{
 		Reads: reads.Value * readFactor, Writes: writes.Value * writeFactor,
@@ -42,6 +42,9 @@ func catchupVolumesOf(run *results.Run) (_ workload.CatchupVolumes, ok bool) {
 // has the same I/O on any number of volumes, so it can use all that a shared backend has to spare.
 func WholeBackendFactor(run *results.Run, c Capacity) float64 {
 	factor := 1.0
+	if hasGivenSpeed(run) {
+		return factor
+	}
 	if run.Assumed.SharedBackend {
 		factor = loadOfAllServers(run, c.Metric)
 	}
@@ -62,46 +65,35 @@ func ReplacementOf(run *results.Run) *workload.Replacement {
 		return nil
 	}
 	r := run.Workload.Replacement(volumes)
-	if measured := catchupReadings(run).Merged(); measured.Count() > 0 {
-		r.Wait = max(r.Wait, measured.Max())
+	if observed := observedWait(run, r.Wait); observed > r.Wait {
+		r.Reads.Work = observed / workload.Task{Load: r.Reads.Load, Work: 1}.Seconds(volumes.Reads)
+		r.Wait = observed
 	}
 	return &r
 }
 
-// WaitWithoutLoad returns the seconds for which a replacement would delay a publish if the volume had no other load.
-func WaitWithoutLoad(run *results.Run) float64 {
-	volumes, ok := catchupVolumesOf(run)
+// observedWait returns the longest wait that the catch-up of a run shows, or 0 without one. modeled is the wait of the model.
+func observedWait(run *results.Run, modeled float64) float64 {
+	measured := longestOf(catchupReadings(run))
+	tested := testedRun(run)
+	if tested == run || measured == 0 {
+		return measured
+	}
+	volumes, ok := catchupVolumesOf(tested)
 	if !ok {
 		return 0
 	}
-	volumes.Utilization = 0
-	return run.Workload.Replacement(volumes).Wait
+	return results.Extrapolate(measured, tested.Workload.Replacement(volumes).Wait, modeled)
 }
 
-// LoadOfSharedBackend returns the bytes per second that the steady load of all servers takes from the reads of a backend that
-// they share. It is 0 if the volume of the run has its own limits.
-func LoadOfSharedBackend(run *results.Run) float64 {
-	volumes, ok := catchupVolumesOf(run)
-	if !ok || !volumes.Shared {
-		return 0
+// longestOf returns the max latency of some readings, or 0 if they have none.
+func longestOf(readings measure.Readings) (seconds float64) {
+	for _, r := range readings {
+		if r.Latency != nil && r.Latency.Count() > 0 {
+			seconds = max(seconds, r.Latency.Max())
+		}
 	}
-	return volumes.Utilization * volumes.Reads
-}
-
-// ReplacementReads returns the bytes per second of reads with which a replacement delays a publish for some seconds, and
-// those that the volume of a run has for it. On a shared backend, both are for all servers. Both are 0 if ReplacementOf is nil.
-func ReplacementReads(run *results.Run, seconds float64) (needs, has float64) {
-	volumes, ok := catchupVolumesOf(run)
-	if !ok || !run.Workload.Replicated() {
-		return 0, 0
-	}
-	demand := DemandOf(run)
-	load := demand.WriteThroughput + demand.ReadThroughput
-	if volumes.Shared {
-		load = LoadOfSharedBackend(run)
-	}
-	waitBytes := WaitWithoutLoad(run) * volumes.Reads
-	return load + waitBytes/seconds, volumes.Reads
+	return seconds
 }
 
 // catchupReadings returns the waits that a run has measured during its catch-up.
@@ -114,14 +106,16 @@ func replacementWait(run *results.Run) (derivation, bool) {
 	r := ReplacementOf(run)
 	measured := catchupReadings(run)
 	step := run.StepOf(metrics.ReplacementWait)
-	ranCatchup := len(measured) > 0 || !step.Measures(metrics.CatchupBlockLoad)
+	ranCatchup := len(measured) > 0 || !step.Measures(metrics.CatchupBlockLoad) || hasGivenSpeed(run)
 	if r == nil || step.Skipped || !ranCatchup {
 		return derivation{}, false
 	}
-	if len(measured) > 0 && r.Wait == measured.Merged().Max() {
-		return derivation{value: r.Wait, capacity: Capacity{Metric: metrics.CatchupBlockLoad, Readings: measured}}, true
+	reads := SustainedCapacityOf(run, metrics.ReadThroughput)
+	d := derivation{value: r.Wait, capacity: reads, wait: &Wait{r.Reads, reads.Value * WholeBackendFactor(run, reads)}}
+	if len(measured) > 0 && r.Wait == longestOf(measured) {
+		d.capacity = Capacity{Metric: metrics.CatchupBlockLoad, Readings: measured}
 	}
-	return derivation{value: r.Wait, capacity: SustainedCapacityOf(run, metrics.ReadThroughput)}, true
+	return d, true
 }
 
 // replacementTime derives the time of a replacement, which is infinite if that never ends.
@@ -134,10 +128,7 @@ func replacementTime(run *results.Run) (derivation, bool) {
 	if r.Seconds == run.Workload.LeastReplacementSeconds(volumes.Fsync) { // no throughput would shorten it
 		return derivation{value: r.Seconds}, true
 	}
-	d := derivation{value: r.Seconds, capacity: SustainedCapacityOf(run, metrics.ReadThroughput)}
-	if writes := SustainedCapacityOf(run, metrics.WriteThroughput); writes.Value < d.capacity.Value {
-		d.capacity = writes
-	}
+	d := derivation{value: r.Seconds, capacity: lowerThroughput(run)}
 	if r.Never {
 		d.value = math.Inf(1)
 	}
@@ -148,11 +139,10 @@ func replacementWaitEvidence(run *results.Run, f Finding) string {
 	c := run.Workload.Catchup()
 	text := fmt.Sprintf("A leader reads old blocks of %s at once, %s in all. Publishes wait up to %s",
 		units.Plural(c.Streams, "stream"), formatBytes(c.Burst), units.FormatElapsed(*f.Value))
-	if len(f.Readings) > 0 && f.Readings[0].Metric != metrics.ReadThroughput {
+	if f.LimitedBy == metrics.CatchupBlockLoad {
 		return text + ", as was measured"
 	}
-	volumes, _ := catchupVolumesOf(run) // the finding has a value
-	return fmt.Sprintf("%s, since %s %s for reads", text, hasOrSustains(run, f), formatThroughput(volumes.Reads))
+	return fmt.Sprintf("%s, since %s %s for reads", text, hasOrSustains(run, f), formatThroughput(f.Wait.Throughput))
 }
 
 func replacementWaitImpact(_ *results.Run, f Finding) string {
@@ -166,7 +156,7 @@ func sendFewerStreams(run *results.Run, f Finding) string {
 	// The threshold must also hold at the low end of the volume's rates, and a lower one would leave the warning in place.
 	slowest := *run
 	slowest.Assumed.Rates = results.LowestRates
-	accepted := 2 * max(math.Ceil(*f.Value), results.WarnPromise.Ack.Seconds())
+	accepted := max(2*math.Ceil(*f.Value), results.WarnPromise.Ack.Seconds())
 	if r := ReplacementOf(&slowest); r != nil {
 		accepted = max(accepted, math.Ceil(workload.Margin*r.Wait))
 	}
@@ -179,98 +169,4 @@ func sendFewerStreams(run *results.Run, f Finding) string {
 
 func replacementTimeEvidence(run *results.Run, f Finding) string {
 	return fmt.Sprintf("A new server copies %s, which takes %s", formatBytes(ReplacementOf(run).Bytes), units.FormatElapsed(*f.Value))
-}
-
-// MemoryNeedOf returns the memory that a server needs on the volume of a run, or on one with a throughput in bytes per
-// second if that is faster. The highest measured rates count, because a copy also runs on burst credits.
-func MemoryNeedOf(run *results.Run, throughput float64) workload.MemoryNeed {
-	rateOf := func(metric metrics.Metric) float64 {
-		highest := throughput
-		for _, r := range slices.Concat(run.Rounds.Readings(metric), aloneReadings(run, metric)) {
-			highest = max(highest, r.HighestRate())
-		}
-		return highest
-	}
-	return run.Workload.MemoryNeed(rateOf(metrics.ReadThroughput), rateOf(metrics.WriteThroughput))
-}
-
-// The reasons of RuleMemory, if the limit is not certainly too low.
-const (
-	LacksGoMemLimit Reason = "lacks-gomemlimit"
-	LowGoMemLimit   Reason = "low-gomemlimit"
-	MayLackMemory   Reason = "may-lack-memory"
-)
-
-// enoughMemory compares the memory limit that the user has given with the need of a server. The Value of the finding is
-// the limit, and Bound is the need.
-func enoughMemory(run *results.Run) []Finding {
-	server := run.Workload.Server
-	if !server.HasMemoryLimit() {
-		return nil
-	}
-	need := MemoryNeedOf(run, 0)
-	f := Finding{Rule: RuleMemory, Outcome: Warned, Value: new(float64(server.Memory)), Bound: need.Catchup.WithGoMemLimit}
-	switch server.MemoryRisk(need) {
-	case workload.MemorySuffices:
-		return nil
-	case workload.MemoryNeedsGoMemLimit:
-		f.Reason = LacksGoMemLimit
-		f.Bound = need.Catchup.WithoutGoMemLimit
-	case workload.GoMemLimitTooLow:
-		f.Reason = LowGoMemLimit
-		f.Bound = need.LeastGoMemLimit()
-	case workload.MemoryMayBeTooLow:
-		f.Reason = MayLackMemory
-	case workload.MemoryTooLow:
-		f.Outcome = Failed
-	}
-	return []Finding{f}
-}
-
-func memoryProblem(run *results.Run, f Finding) Claim {
-	switch {
-	case f.Outcome == Failed:
-		return Claim{Statement: "a new server would have too little memory to catch up"}
-	case f.Reason == LowGoMemLimit:
-		return Claim{Statement: "the servers' GOMEMLIMIT may be too low for the workload"}
-	case run.Workload.Replicated():
-		return Claim{Statement: "a new server may have too little memory to catch up"}
-	}
-	return Claim{Statement: "the server may have too little memory for the workload"}
-}
-
-func memoryEvidence(run *results.Run, f Finding) string {
-	w := run.Workload
-	condition := "even with GOMEMLIMIT"
-	switch {
-	case f.Reason == LowGoMemLimit:
-		return fmt.Sprintf("Under its load, a server needs a GOMEMLIMIT of up to %s, and has %s", formatBytes(f.Bound), w.Server.GoMemLimit.Human())
-	case f.Reason == LacksGoMemLimit:
-		condition = "without a suitable GOMEMLIMIT"
-	case f.Reason == MayLackMemory && !w.SizeKnown():
-		condition = "if the streams of unknown size are large"
-	}
-	return fmt.Sprintf("A server needs up to %s %s, and its limit is %s", formatBytes(f.Bound), condition, formatBytes(*f.Value))
-}
-
-func memoryImpact(_ *results.Run, f Finding) string {
-	if f.Reason == LowGoMemLimit {
-		return "A server may spend its CPUs on garbage collections, and lose its leaders"
-	}
-	return "The kernel may kill the server for its memory, and do so again after each restart"
-}
-
-// MemoryFix returns the fix for a finding of RuleMemory. It also holds on a faster volume with a throughput in bytes per
-// second.
-func MemoryFix(run *results.Run, f Finding, throughput float64) string {
-	limit := max(*f.Value, MemoryNeedOf(run, throughput).Catchup.WithGoMemLimit)
-	goMemLimit := units.Size(workload.GoMemLimitFor(limit))
-	if limit == *f.Value {
-		return fmt.Sprintf("set GOMEMLIMIT=%v on the servers, and add `--gomemlimit %[1]v` to the check", goMemLimit)
-	}
-	fix := fmt.Sprintf("give each server %s of memory and GOMEMLIMIT=%v", formatBytes(limit), goMemLimit)
-	if f.Reason == MayLackMemory && !run.Workload.SizeKnown() {
-		return "give the size of the streams with --stored, or " + fix
-	}
-	return fix
 }

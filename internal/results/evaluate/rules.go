@@ -6,10 +6,10 @@ import (
 	"storebench/internal/results/system"
 )
 
-// applyRules returns the findings so far, followed by those of the rules in the table.
-func applyRules(run *results.Run, findings []Finding) []Finding {
+// applyRules returns the findings so far, followed by those of the selected rules in the table.
+func applyRules(run *results.Run, findings []Finding, selected func(Check) bool) []Finding {
 	for _, c := range table {
-		if c.rule != nil && (c.onClusters || !run.ChecksCluster()) {
+		if c.rule != nil && selected(c) && (c.onClusters || !run.ChecksCluster()) {
 			findings = append(findings, c.rule(run, findings)...)
 		}
 	}

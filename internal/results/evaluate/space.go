@@ -1,8 +1,10 @@
 package evaluate
 
 import (
+	"slices"
 	"strings"
 
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 )
 
@@ -75,4 +77,31 @@ func storageLimits(run *results.Run) (findings []Finding) {
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// tooManyAssets warns if a server has more replicated streams and consumers than max_ha_assets. The Value of the finding
+// is the limit, and Bound is their number.
+func tooManyAssets(run *results.Run) []Finding {
+	limit := run.Workload.Server.MaxHAAssets
+	if limit == 0 || run.Workload.HAAssets() <= limit {
+		return nil
+	}
+	return []Finding{{Rule: RuleAssets, Outcome: Warned, Value: new(float64(limit)), Bound: float64(run.Workload.HAAssets())}}
+}
+
+// ExceededSettings returns the findings on the limits in nats.conf that a load exceeds.
+func ExceededSettings(load workload.Workload) []Finding {
+	run := &results.Run{Workload: load}
+	return slices.Concat(storageLimits(run), tooManyAssets(run))
+}
+
+// Setting returns the name of the limit in nats.conf that f is about, or "".
+func (f Finding) Setting() string {
+	switch f.Rule {
+	case RuleStorageLimit:
+		return f.Storage.Setting()
+	case RuleAssets:
+		return "max_ha_assets"
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
@@ -24,10 +25,14 @@ func StartupOf(run *results.Run, metric metrics.Metric) Startup {
 	if !isStartup {
 		return Startup{}
 	}
-	return Startup{
-		Seconds: run.Rounds.Readings(metric).Median(),
-		Cached:  run.Rounds.Readings(cached).Median(),
+	seconds := func(m metrics.Metric) float64 {
+		if run.Prediction == nil {
+			return run.Rounds.Readings(m).Median()
+		}
+		d, _ := predictedValue(profiles.Threshold{Metric: m}, ValueInScope(run, m, ""))(run) // its value is 0 if the model has none
+		return d.value
 	}
+	return Startup{Seconds: seconds(metric), Cached: seconds(cached)}
 }
 
 // LongestStart returns the most seconds for which a run shows that a server fails its startup probe: after a clean stop, after a

@@ -9,7 +9,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict. Profiles have their own versions.
-const Rules = 42
+const Rules = 43
 
 // table has every check. Its rules run in this order.
 var table []Check
@@ -44,7 +44,7 @@ func workloadChecks() []Check {
 			NeedsFasterVolume: true, Fix: needLessThroughput,
 		},
 		{
-			Name: string(metrics.ReplacementWait), Kind: Shortage, derive: replacementWait,
+			Name: string(metrics.ReplacementWait), Kind: Shortage, derive: replacementWait, ofReplacement: true,
 			Problem:           ofTarget("has too little throughput to replace a server"),
 			Evidence:          replacementWaitEvidence,
 			Impact:            replacementWaitImpact,
@@ -141,7 +141,7 @@ func workloadChecks() []Check {
 			Fix:      allowSlowStart("store less on each server"),
 		},
 		{
-			Name: string(metrics.ReplacementTime), Kind: Restart, derive: replacementTime,
+			Name: string(metrics.ReplacementTime), Kind: Restart, derive: replacementTime, ofReplacement: true,
 			Problem:  ofTarget("takes too long to replace a server"),
 			Evidence: replacementTimeEvidence,
 			Impact:   say("The streams have no spare replica for that long, and a startup probe may restart the new server"),
@@ -261,28 +261,35 @@ func ruleChecks() []Check {
 			Fix:      findStalls,
 		},
 		{
-			Name: string(RuleSpace), Title: "free space", Kind: Fit, rule: ofRun(freeSpace),
+			Name: string(RuleSpace), Title: "free space", Kind: Fit, rule: ofRun(freeSpace), ofWorkload: true,
 			Problem:  ofTarget("has too little free space for the workload"),
 			Evidence: spaceEvidence,
 			Impact:   say("JetStream rejects messages or new streams once the space is used up"),
-			Fix:      addSpace,
+			Fix:      needLessSpace,
 		},
 		{
-			Name: string(RuleStorageLimit), Title: "storage limit", Kind: Fit, rule: ofRun(storageLimits), onClusters: true,
+			Name: string(RuleStorageLimit), Title: "storage limit", Kind: Fit, rule: ofRun(storageLimits), ofWholeCheck: true, onClusters: true,
 			Problem:  storageLimitProblem,
 			Evidence: storageLimitEvidence,
 			Impact:   storageLimitImpact,
 			Fix:      raiseStorageLimit,
 		},
 		{
-			Name: string(RuleMemory), Title: "server memory", Kind: Fit, rule: ofRun(enoughMemory), regardlessOfVolume: true,
+			Name: string(RuleAssets), Title: "max_ha_assets", Kind: Fit, rule: ofRun(tooManyAssets), ofWholeCheck: true,
+			Problem:  state("the streams and consumers exceed max_ha_assets"),
+			Evidence: assetsEvidence,
+			Impact:   say("The cluster refuses to create the others"),
+			Fix:      raiseAssetLimit,
+		},
+		{
+			Name: string(RuleMemory), Title: "server memory", Kind: Fit, rule: ofRun(enoughMemory), ofWholeCheck: true, regardlessOfVolume: true,
 			Problem:  memoryProblem,
 			Evidence: memoryEvidence,
 			Impact:   memoryImpact,
-			Fix:      func(run *results.Run, f Finding) string { return MemoryFix(run, f, 0) },
+			Fix:      settleMemory,
 		},
 		{
-			Name: string(RuleRegression), Title: "regression",
+			Name: string(RuleRegression), Title: "regression", rule: ofRun(regression), ofWholeCheck: true, onClusters: true,
 			Problem:  regressionProblem,
 			Evidence: regressionEvidence,
 			Impact:   say("There is less room than before for growth, failovers and catch-ups"),
@@ -296,7 +303,7 @@ func ruleChecks() []Check {
 			Fix:      runWholeLoad,
 		},
 		{
-			Name: string(RuleEveryServer), Title: "load of every server", rule: ofRun(untestedServers),
+			Name: string(RuleEveryServer), Title: "load of every server", rule: ofRun(untestedServers), ofWorkload: true,
 			Problem:  state("this run did not test the load of every server"),
 			Evidence: untestedServersEvidence,
 			Impact:   say("The volume may be too slow for those servers"),
@@ -308,6 +315,7 @@ func ruleChecks() []Check {
 			Evidence: say("On other systems, storebench measures neither cold reads nor IOPS"),
 			Fix:      say("run the check on Linux"),
 		},
+		{Name: string(RuleGrowth), Title: "growth", Problem: state("the load outgrows it within the planned period")},
 		{
 			Name: string(RuleRecommended), Title: "recommended load",
 			Problem:  state("the capacity of this volume is unknown"),

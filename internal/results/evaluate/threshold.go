@@ -12,9 +12,9 @@ import (
 	"storebench/internal/results/measure"
 )
 
-// applyThresholds evaluates each threshold of the run for each scope of its metric.
-func applyThresholds(run *results.Run) (findings []Finding) {
-	for _, t := range thresholdsOf(run) {
+// applyThresholds evaluates each threshold for each scope of its metric.
+func applyThresholds(run *results.Run, thresholds ...profiles.Threshold) (findings []Finding) {
+	for _, t := range thresholds {
 		readings := run.Rounds.Readings(t.Metric)
 		for _, scope := range scopesOf(run, t.Metric, readings) {
 			scopeRate := loadOf(run, t).Only(scope).Rate()
@@ -144,7 +144,7 @@ func (c *decision) compare() {
 	c.collectValues()
 	switch {
 	case t.Metric.Is(metrics.Derived):
-		c.compareDerived()
+		c.compareDerived(c.Check().derive)
 	case len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped:
 		c.Outcome = Skipped
 	case len(c.Readings) == 0:
@@ -202,15 +202,17 @@ func (c *decision) compareRate() {
 	c.requireBothEnds(capacity.Low, capacity.High)
 }
 
-// compareDerived compares the value of a metrics.Derived metric. Such a metric has no readings of its own, so
+// compareDerived compares a value that is computed, such as that of a metrics.Derived metric. It has no readings of its own, so
 // the finding gets the readings that the value was computed from, and each of them counts with that value.
-func (c *decision) compareDerived() {
-	d, ok := c.Check().derive(c.run)
+func (c *decision) compareDerived(derive deriver) {
+	d, ok := derive(c.run)
 	if !ok {
 		c.setMissing()
 		return
 	}
 	c.Uses = d.uses
+	c.Wait = d.wait
+	c.LimitedBy = d.capacity.Metric
 	c.Readings = d.capacity.Readings
 	c.values = slices.Repeat([]float64{d.value}, len(c.Readings))
 	c.compareValue(d.value)
@@ -218,15 +220,19 @@ func (c *decision) compareDerived() {
 	if c.Outcome == Failed && c.Metric() == metrics.IOPSUtilization && overstatesIOPS(c.run) {
 		c.setInconclusive(UncountedRequests)
 	}
-	c.requireBothEnds(c.deriveAt(results.LowestRates), c.deriveAt(results.HighestRates))
+	if !hasGivenSpeed(c.run) {
+		c.requireBothEnds(derive.at(c.run, results.LowestRates), derive.at(c.run, results.HighestRates))
+	}
 }
 
-// deriveAt returns the value of a metrics.Derived metric at one end of the volume's rates. It is infinite if it takes a rate
-// that has not settled.
-func (c *decision) deriveAt(end results.RateEnd) float64 {
-	assumed := *c.run
+// deriver computes a value of a run. It returns false if one of its inputs was not measured.
+type deriver func(*results.Run) (derivation, bool)
+
+// at returns the value at one end of the volume's rates. It is infinite if it takes a rate that has not settled.
+func (derive deriver) at(run *results.Run, end results.RateEnd) float64 {
+	assumed := *run
 	assumed.Assumed.Rates = end
-	d, ok := c.Check().derive(&assumed)
+	d, ok := derive(&assumed)
 	if !ok {
 		return math.Inf(1)
 	}
@@ -253,8 +259,8 @@ func (c *decision) requireBothEnds(values ...float64) {
 func (c *decision) setMissing() {
 	needsDemand := !c.Check().withoutDemand
 	// The run lacks evidence without the throughput, so a threshold that only uses it adds nothing to that.
-	usesThroughput := slices.Contains([]metrics.Metric{metrics.FsyncSlowdown, metrics.ReplacementWait, metrics.ReplacementTime}, c.Metric())
-	lacksThroughput := usesThroughput && len(c.run.Rounds.Readings(metrics.WriteThroughput)) == 0
+	usesThroughput := c.Metric() == metrics.FsyncSlowdown || c.Check().ofReplacement
+	lacksThroughput := usesThroughput && !SustainedCapacityOf(c.run, metrics.WriteThroughput).measured()
 	switch {
 	case c.run.StepOf(c.Metric()).Skipped, lacksThroughput, needsDemand && c.run.WorkloadStep().Skipped:
 		c.Outcome = Skipped
@@ -270,7 +276,7 @@ func (c *decision) setMissing() {
 // failure with a lower bound becomes inconclusive, unless the readings behind it show that the volume was the limit.
 func (c *decision) applyCapacityCaveats(capacity Capacity, exceeding measure.Readings) {
 	switch {
-	case capacity.AtLeast && c.Metric().Is(metrics.Derived):
+	case capacity.AtLeast && !c.Threshold.Op.HigherIsBetter():
 		c.ValueKind = UpperBound // the value is a demand divided by the capacity
 	case capacity.AtLeast:
 		c.ValueKind = LowerBound

@@ -29,10 +29,6 @@ func unknownsOf(run *results.Run) []unknown {
 	return slices.DeleteFunc(all, func(u unknown) bool { return u.worstCases(run) == nil })
 }
 
-// WorstCases returns a copy of a run for each combination of the worst cases of what it does not show. Without any such
-// fact, that is the run alone.
-func WorstCases(run *results.Run) []*results.Run { return combinedCases(run, unknownsOf(run)) }
-
 // withLongQueue returns a copy of run whose device does not limit its writeback, or nil if the device shows whether it does.
 func withLongQueue(run *results.Run) []*results.Run {
 	if run.Volume.LimitsWriteback() || hasLongQueue(run) {
@@ -43,9 +39,14 @@ func withLongQueue(run *results.Run) []*results.Run {
 	return []*results.Run{&assumed}
 }
 
+// mayHaveUnknowns reports whether a fact about the tested volume may make a run worse than its findings say.
+func mayHaveUnknowns(run *results.Run, findings []Finding) bool {
+	return !run.ChecksCluster() && !hasGivenSpeed(run) && worstStatus(findings) != results.Fail
+}
+
 // judgeUnknowns returns a finding for each unknown fact that may make a run worse than its findings say.
 func judgeUnknowns(run *results.Run, findings []Finding) (added []Finding) {
-	if run.ChecksCluster() || worstStatus(findings) == results.Fail {
+	if !mayHaveUnknowns(run, findings) {
 		return nil
 	}
 	unknowns := unknownsOf(run)
@@ -64,7 +65,7 @@ func judgeUnknowns(run *results.Run, findings []Finding) (added []Finding) {
 			added = append(added, u.finding(run, together))
 		}
 	}
-	return append(added, hiddenBackendCondition(run, slices.Concat(findings, together), unknowns)...)
+	return added
 }
 
 // finding returns the finding on u, for a run that would have more problems in its worst case.
@@ -86,12 +87,8 @@ func problemsInWorstCase(run *results.Run, findings []Finding, unknowns ...unkno
 		return nil
 	}
 	for _, assumed := range combinedCases(run, unknowns) {
-		for _, f := range knownFindings(assumed) {
-			isAsBad := func(known Finding) bool { return sameCheck(f, known) && known.Outcome.Status() >= f.Outcome.Status() }
-			if f.IsProblem() && !slices.ContainsFunc(findings, isAsBad) {
-				problems = append(problems, f)
-			}
-		}
+		worst := Verdict{Findings: knownFindings(assumed)}
+		problems = append(problems, worst.WorseThan(Verdict{Findings: findings})...)
 	}
 	slices.SortStableFunc(problems, BySeverity)
 	return problems

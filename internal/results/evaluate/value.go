@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
@@ -97,10 +98,18 @@ type derivation struct {
 	capacity Capacity
 	// uses are the terms of a utilization.
 	uses []Use
+	// wait is set for a modeled wait.
+	wait *Wait
+}
+
+// Wait is the I/O behind a modeled wait, and the bytes per second that the volume has for it.
+type Wait struct {
+	workload.Task
+	Throughput float64
 }
 
 // utilization returns the function that derives a metrics.Utilization metric.
-func utilization(metric metrics.Metric) func(*results.Run) (derivation, bool) {
+func utilization(metric metrics.Metric) deriver {
 	return func(run *results.Run) (derivation, bool) {
 		demand := DemandOf(run)
 		if demand == nil {
@@ -119,7 +128,8 @@ func utilization(metric metrics.Metric) func(*results.Run) (derivation, bool) {
 // size of the burst comes from a model.
 func writebackWait(run *results.Run) (derivation, bool) {
 	writes := SustainedCapacityOf(run, metrics.WriteThroughput)
-	return derivation{value: WritebackBurst(run) / writes.Value, capacity: writes}, writes.measured()
+	wait := &Wait{workload.Task{Work: WritebackBurst(run)}, writes.Value}
+	return derivation{value: wait.Seconds(writes.Value), capacity: writes, wait: wait}, writes.measured()
 }
 
 // warmupWait derives the longest wait of a get or a KV put while the page cache fills.

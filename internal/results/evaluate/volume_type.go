@@ -48,8 +48,19 @@ func baselinesOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance 
 	return ofVolume, ofInstance
 }
 
-// LimitedByInstance reports whether the capacity behind a finding is what the type of the run's instance sustains.
-func LimitedByInstance(run *results.Run, f Finding) bool {
+// RateLimitsOf returns what the volume of a run sustains by itself, and what its instance allows, which may be infinite. The
+// lower of them is the SustainedCapacityOf the metric.
+func RateLimitsOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance float64) {
+	unlimited := *run
+	t := run.KnownType()
+	t.Instance = &results.InstanceBaseline{}
+	unlimited.VolumeType = &t
+	_, ofInstance = baselinesOf(run, metric)
+	return SustainedCapacityOf(&unlimited, metric).Value, ofInstance
+}
+
+// limitedByInstance reports whether the capacity behind a finding is what the type of the run's instance sustains.
+func limitedByInstance(run *results.Run, f Finding) bool {
 	metric := metrics.WriteThroughput
 	if f.Metric() == metrics.IOPSUtilization || f.Metric() == metrics.WriteIOPS {
 		metric = metrics.WriteIOPS
@@ -85,7 +96,7 @@ func asEachType(run *results.Run) (cases []*results.Run) {
 // verdictsByType returns the verdict of a run as each type that its volume may have, the worst first.
 func verdictsByType(run *results.Run) (verdicts []TypeVerdict) {
 	for _, typed := range asEachType(run) {
-		verdicts = append(verdicts, TypeVerdict{typed.KnownType(), Run(typed).Status})
+		verdicts = append(verdicts, TypeVerdict{typed.KnownType(), ofVolume(typed).Status})
 	}
 	slices.SortStableFunc(verdicts, func(a, b TypeVerdict) int { return cmp.Compare(b.Status, a.Status) })
 	return verdicts

@@ -19,23 +19,26 @@ type Judged struct {
 	Verdict Verdict
 }
 
-// Volumes returns the verdict of each volume of a check, without the regression gate.
+// Volumes returns the verdict of each volume of a check, without the findings on the servers and the regression gate.
 func Volumes(check *results.Check) (volumes []Judged) {
 	for _, run := range check.Volumes {
-		volumes = append(volumes, Judged{run, withoutGate(run)})
+		volumes = append(volumes, Judged{run, ofVolume(run)})
 	}
 	return volumes
 }
 
-// Worst returns the volume that decides the verdict of a check. Its verdict includes the regression gate.
+// Worst returns the volume that decides the verdict of a check. Its verdict also has the findings on the whole check.
 func Worst(volumes []Judged) Judged {
 	worst := slices.MinFunc(volumes, worstFirst)
-	worst.Verdict = worst.Verdict.withGate(worst.Run)
+	worst.Verdict = worst.Verdict.withWholeCheck(worst.Run)
 	return worst
 }
 
 // OfCheck returns the Worst of the Volumes of a check.
 func OfCheck(check *results.Check) Judged { return Worst(Volumes(check)) }
+
+// WorstVolume is like OfCheck, but leaves out the findings on the whole check. No measurement can change those.
+func WorstVolume(check *results.Check) Judged { return slices.MinFunc(Volumes(check), worstFirst) }
 
 // worstFirst orders volumes by their status, then by their worst problem, and then by their highest utilization.
 func worstFirst(a, b Judged) int {
@@ -169,11 +172,7 @@ func totalOf(volumes []VolumeCapacity) (total VolumeCapacity) {
 func volumeCapacity(run *results.Run, metric metrics.Metric) (c VolumeCapacity, measured bool) {
 	demand := DemandOf(run)
 	if demand == nil {
-		modeled := run.Workload.Demand()
-		demand = &MeasuredDemand{
-			WriteIOPS: modeled.WriteIOPS, ReadIOPS: modeled.ReadIOPS,
-			WriteThroughput: modeled.WriteThroughput, ReadThroughput: modeled.ReadThroughput,
-		}
+		demand = demandFrom(run.Workload.Demand())
 	}
 	// Block loads are measured only together, so the comparison counts all reads as sequential.
 	demand.RandomReads = 0

@@ -42,18 +42,19 @@ type Saturation struct {
 	Unsettled bool `json:"falling,omitempty"`
 }
 
-// HighestRate returns the rate of the fastest window of a reading, or its value if it has no windows.
-func (r Reading) HighestRate() (highest float64) {
-	if r.Value != nil {
-		highest = *r.Value
-	}
+// RateOver returns the highest mean rate that a reading shows for a period of some seconds. A burst counts only for as
+// long as it has lasted. The reading must have a Value.
+func (r Reading) RateOver(seconds float64) float64 {
 	if r.Saturation == nil {
-		return highest
+		return *r.Value
 	}
+	// The best run of windows is found as in Kadane's algorithm.
+	var excess, highest float64
 	for _, w := range r.Saturation.Windows {
-		highest = max(highest, w.Rate)
+		excess = max(0, excess+(w.Rate-*r.Value)*w.Seconds)
+		highest = max(highest, excess)
 	}
-	return highest
+	return *r.Value + highest/seconds
 }
 
 // RateWindow is a part of a Saturation.
@@ -181,4 +182,9 @@ func (s Saturation) interval(value float64) SustainedRate {
 func WithoutSavedCredit(rate, seconds float64) float64 {
 	seconds = max(0, seconds)
 	return rate * seconds / (seconds + savedSeconds)
+}
+
+// WithSavedCredit is the inverse of WithoutSavedCredit: the most that a limit lets a volume deliver for some seconds.
+func WithSavedCredit(limit, seconds float64) float64 {
+	return limit * (seconds + savedSeconds) / seconds
 }

@@ -2,7 +2,6 @@ package volumetype
 
 import (
 	"math"
-	"slices"
 )
 
 // Limits are the published limits of a volume of one size.
@@ -38,12 +37,6 @@ type IORates struct {
 	Bytes         float64 // read and written
 }
 
-// RequiredIO is the I/O that a workload requires of a volume, sustained and in its busiest minute.
-type RequiredIO struct {
-	Sustained   IORates
-	WorstMinute IORates // may be served from burst credit
-}
-
 // Quantity is a property of a volume.
 type Quantity string
 
@@ -62,31 +55,16 @@ type Shortfall struct {
 	Required float64  `json:"required"`
 }
 
-// Shortfall returns the first limit that is too low for need, or nil. The worst minute starts with a
-// full burst credit, and the sustained load may not use any. Separate read and write limits are assumed
-// to share the volume, in the proportion of the load.
-func (l Limits) Shortfall(need RequiredIO) *Shortfall {
-	if all := l.Shortfalls(need); all != nil {
-		return &all[0]
+// Shortfall returns the first sustained limit that is too low for need, or nil. Burst credits do not count, as in a check.
+// Separate read and write limits are assumed to share the volume, in the proportion of the load.
+func (l Limits) Shortfall(need IORates) *Shortfall {
+	if offered := mixedIOPS(need, l.Reads.Sustained, l.Writes.Sustained); need.Reads+need.Writes > offered {
+		return &Shortfall{IOPS, offered, need.Reads + need.Writes}
+	}
+	if need.Bytes > l.Throughput.Sustained {
+		return &Shortfall{Throughput, l.Throughput.Sustained, need.Bytes}
 	}
 	return nil
-}
-
-// Shortfalls returns the first shortfall of each quantity.
-func (l Limits) Shortfalls(need RequiredIO) (all []Shortfall) {
-	sustained, worst := need.Sustained, need.WorstMinute
-	for _, s := range []Shortfall{
-		{IOPS, mixedIOPS(worst, l.Reads.OneMinuteRate(), l.Writes.OneMinuteRate()), worst.Reads + worst.Writes},
-		{Throughput, l.Throughput.OneMinuteRate(), worst.Bytes},
-		{IOPS, mixedIOPS(sustained, l.Reads.Sustained, l.Writes.Sustained), sustained.Reads + sustained.Writes},
-		{Throughput, l.Throughput.Sustained, sustained.Bytes},
-	} {
-		isNew := !slices.ContainsFunc(all, func(other Shortfall) bool { return other.Quantity == s.Quantity })
-		if s.Required > s.Offered && isNew {
-			all = append(all, s)
-		}
-	}
-	return all
 }
 
 // mixedIOPS returns the total IOPS at the read/write ratio of load, given the two limits.

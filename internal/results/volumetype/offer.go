@@ -16,10 +16,10 @@ type Offer struct {
 }
 
 // Smallest returns the smallest volume that has minBytes and meets need, or else the reason why there is none.
-func (t Type) Smallest(need RequiredIO, minBytes int64) (Offer, *Shortfall) {
+func (t Type) Smallest(need IORates, minBytes int64) (Offer, *Shortfall) {
 	short := &Shortfall{Size, float64(t.maxSize()), float64(minBytes)}
 	from := max(int64(t.MinSize), minBytes+gibibyte-1) / gibibyte
-	// Limits grow with the size within a tier, but a larger tier may have no burst credit.
+	// Limits grow with the size within a tier, but may start lower in the next.
 	for _, tier := range t.Tiers {
 		to := int64(tier.MaxSize) / gibibyte
 		if from > to {
@@ -35,7 +35,7 @@ func (t Type) Smallest(need RequiredIO, minBytes int64) (Offer, *Shortfall) {
 				offer.Size = int64(tier.MaxSize)
 			}
 			if t.Provisioned != nil {
-				load := t.provisioning(tier, need, sizeAt(i)).Sustained
+				load := t.provisioning(tier, need, sizeAt(i))
 				operations := Rate{Sustained: load.Writes}
 				offer.Limits = Limits{Reads: operations, Writes: operations, Throughput: Rate{Sustained: load.Bytes}}
 			}
@@ -49,27 +49,17 @@ func (t Type) Smallest(need RequiredIO, minBytes int64) (Offer, *Shortfall) {
 
 // provisioning returns need for a type that is not provisioned. Otherwise it returns the lowest whole IOPS and
 // throughput that meet it, and that the vendor accepts together for a volume of size bytes.
-func (t Type) provisioning(tier Tier, need RequiredIO, size float64) RequiredIO {
+func (t Type) provisioning(tier Tier, need IORates, size float64) IORates {
 	if t.Provisioned == nil {
 		return need
 	}
-	iops, throughput := need.peakRates()
-	iops = math.Ceil(max(iops, t.Included.IOPS.eval(size, 0)))
-	throughput = max(throughput, t.Included.Throughput.eval(size, iops))
+	iops := math.Ceil(max(need.Reads+need.Writes, t.Included.IOPS.eval(size, 0)))
+	throughput := max(need.Bytes, t.Included.Throughput.eval(size, iops))
 	unit := float64(t.ThroughputUnit)
 	throughput = unit * math.Ceil(throughput/unit)
 	iops = max(iops, math.Ceil(throughput/float64(tier.Throughput.PerIOPS)))
 	if !slices.Contains(t.Provisioned, Throughput) { // it comes with the IOPS
 		throughput = max(throughput, tier.Throughput.eval(size, iops))
 	}
-	return RequiredIO{Sustained: IORates{Writes: iops, Bytes: throughput}}
-}
-
-// peakRates returns the IOPS and the bytes per second that meet n without a burst credit.
-func (n RequiredIO) peakRates() (iops, throughput float64) {
-	for _, load := range []IORates{n.Sustained, n.WorstMinute} {
-		iops = max(iops, load.Reads+load.Writes)
-		throughput = max(throughput, load.Bytes)
-	}
-	return iops, throughput
+	return IORates{Writes: iops, Bytes: throughput}
 }
