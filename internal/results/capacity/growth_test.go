@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
@@ -56,7 +57,7 @@ func TestForecastFindsTheFirstShortage(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.want, o.Forecast.RunsOut); diff != "" || len(o.Forecast.ByMonth) != months+1 {
+			if diff := cmp.Diff(c.want, o.Forecast.RunsOut, cmpopts.IgnoreFields(capacity.RunOut{}, "Finding", "Verdict")); diff != "" || len(o.Forecast.ByMonth) != months+1 {
 				t.Errorf("%s: %d rows for %d months, and (-want +got):\n%s", name, len(o.Forecast.ByMonth), months, diff)
 			}
 		}
@@ -121,47 +122,52 @@ func TestTypesWhoseFsyncIsTooSlowAreNotRecommended(t *testing.T) {
 	}
 }
 
+// The trials of this plan passed up to 16 times its load. They warned at 20 and 25 times, and failed from 31.5 times.
 func TestForecastOfPlan(t *testing.T) {
 	plan := runtest.ReadFile(t, "testdata/plan-with-failures.json.zst").Plan
-	plan.Growth = results.Growth{PerMonth: 1, Months: 2}
-	proven := capacity.TrialLoad{Factor: 3, Rate: 3 * plan.Check.Workload.Rate()}
-	check := func(name string, c capacity.LoadLimits, want capacity.RunOut) {
+	forecast := func(perMonth float64) *capacity.Forecast {
+		plan.Growth = results.Growth{PerMonth: perMonth, Months: 2}
+		v, limits := capacity.OfPlan(plan)
+		return capacity.ForecastOfPlan(plan, v, limits)
+	}
+	check := func(name string, got *capacity.RunOut, month int) {
 		t.Helper()
-		if got := capacity.ForecastOfPlan(plan, &c).RunsOut; got == nil || *got != want {
-			t.Errorf("%s: runs out %+v, want %+v", name, got, want)
+		if got == nil || got.Month != month {
+			t.Errorf("%s: %+v, want month %d", name, got, month)
 		}
 	}
-	warned := []capacity.Trial{{TrialLoad: capacity.TrialLoad{Factor: 5}, Status: results.Warn}}
-	check("the trials found the limit", capacity.LoadLimits{Recommended: &proven, Trials: warned}, capacity.RunOut{Month: 2, Resource: capacity.RecommendedLoad})
+	doubling := forecast(1)
+	check("the first problem at 2⁵ times the load", doubling.Warns, 5)
+	check("the first failure at 2⁵ times the load", doubling.RunsOut, 5)
+	tripling := forecast(2)
+	check("the first problem at 3³ times the load", tripling.Warns, 3)
+	check("the first failure at 3⁴ times the load", tripling.RunsOut, 4)
 
+	plan.Trials = nil
 	headroom := capacity.EstimateHeadroom(&plan.Check)
-	plan.Growth.PerMonth = 0.05
-	byModel := capacity.RunOut{Month: int(math.Ceil(math.Log(headroom.Ratio) / math.Log(1.05))), Resource: headroom.Resource}
-	check("the trials found none", capacity.LoadLimits{Recommended: &proven, RecommendedAtLeast: true}, byModel)
-
-	plan.Growth.PerMonth = 1
-	proven = capacity.TrialLoad{Factor: 100, Rate: 100 * plan.Check.Workload.Rate()}
-	if got := capacity.ForecastOfPlan(plan, &capacity.LoadLimits{Recommended: &proven, RecommendedAtLeast: true}).RunsOut; got.Month != 7 {
-		t.Errorf("runs out %+v, want in month 7, the first above a load that passed", got)
-	}
+	check("without trials", forecast(0.05).Warns, int(math.Ceil(math.Log(headroom.Ratio)/math.Log(1.05))))
 
 	plan.Check.Workload.Streams[0].Stored = 100 << 30
 	plan.Check.GivenVolumeSize = 1 << 40 // of which the streams may fill 706 GiB
-	check("a stand-in", capacity.LoadLimits{Recommended: &proven, Trials: warned}, capacity.RunOut{Month: 3, Resource: capacity.Space})
+	standIn := forecast(1).RunsOut
+	check("a stand-in", standIn, 3)
+	if standIn != nil && standIn.Resource != capacity.Space {
+		t.Errorf("a stand-in runs out of %s, want space", standIn.Resource)
+	}
 }
 
 // Trials keep the stored size, and growth raises it. The gets of a larger store miss the page cache, at a rate that
 // has passed its trial.
 func TestTrialsDoNotCoverALargerStore(t *testing.T) {
 	plan := runtest.ReadFile(t, "../../../docs/samples/capacity.json.zst").Plan
-	_, c := capacity.OfPlan(plan)
+	v, c := capacity.OfPlan(plan)
 	plan.Growth = results.Growth{PerMonth: 0.2, Months: 12}
 	w := &plan.Check.Workload
 	w.Streams[0].GetRate = 20
 	w.Streams[0].Stored = 256 << 20
 	w.Server.Memory = 2 << 30
 
-	f := capacity.ForecastOfPlan(plan, c)
+	f := capacity.ForecastOfPlan(plan, v, c)
 	if f.RunsOut == nil || f.RunsOut.Month != 9 || f.ByMonth[9].Rate > c.Recommended.Rate {
 		t.Fatalf("runs out %+v, want in month 9, below the recommended %v msg/s", f.RunsOut, c.Recommended.Rate)
 	}

@@ -131,7 +131,7 @@ func TestLimitsKeepTheMargin(t *testing.T) {
 		"a failure is not overruled": {[]capacity.Trial{at(2, results.Fail), pass(2), pass(1.25)}, 1.25, false},
 		"a warning far below a pass": {[]capacity.Trial{at(2, results.Warn), pass(4)}, 0, false},
 	} {
-		c := capacity.Limits(append(tt.trials, check), capacity.Caution{Margin: capacity.SafetyMargin})
+		c := capacity.Limits(append(tt.trials, check), capacity.SafetyMargin)
 		if got := rateOf(c.Recommended); got != tt.want || c.RecommendedAtLeast != tt.atLeast {
 			t.Errorf("%s: %v, at least: %v; want %v, %v", name, got, c.RecommendedAtLeast, tt.want, tt.atLeast)
 		}
@@ -149,31 +149,5 @@ func TestGivenVolumeSizeAgreesWithRequirements(t *testing.T) {
 	run.GivenVolumeSize -= 1 << 30
 	if !evaluate.LacksSpace(&run) {
 		t.Error("1 GiB less than the required size is enough")
-	}
-}
-
-func TestShortTrialsAboveTheModelAreNotRecommended(t *testing.T) {
-	at := func(factor float64, status results.Status) capacity.Trial {
-		return capacity.Trial{TrialLoad: capacity.TrialLoad{Factor: factor, Rate: factor}, Status: status, FullCheck: factor == 1}
-	}
-	abovePass := []capacity.Trial{at(1, results.Pass), at(1.25, results.Pass), at(1.6, results.Pass), at(2.5, results.Warn)}
-	outOfSpace := at(2, results.Fail)
-	outOfSpace.Problems = []evaluate.Finding{{Rule: evaluate.RuleSpace, Outcome: evaluate.Failed}}
-	belowLackOfSpace := append(slices.Clone(abovePass[:3]), outOfSpace)
-	belowWarning := []capacity.Trial{at(0.63, results.Pass), at(0.8, results.Pass), at(1, results.Warn)}
-	for name, tt := range map[string]struct {
-		trials          []capacity.Trial
-		maxFactor, want float64
-	}{
-		"the model agrees":            {abovePass, 2, 1.6},
-		"the model allows less":       {abovePass, 1.3, 1.25},
-		"a full check outweighs it":   {abovePass, 0.6, 1},
-		"little space lifts no limit": {belowLackOfSpace, 0.6, 1},
-		"it leaves a recommendation":  {belowWarning, 0.1, 0.63},
-	} {
-		c := capacity.Limits(tt.trials, capacity.Caution{Margin: capacity.SafetyMargin, MaxFactor: tt.maxFactor})
-		if got := rateOf(c.Recommended); got != tt.want {
-			t.Errorf("%s: %v, want %v", name, got, tt.want)
-		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
 
@@ -76,12 +78,17 @@ func TestRestartDoesNotDecide(t *testing.T) {
 		if aws.Name != "gp3" || aws.MinSize != tt.gib<<30 {
 			t.Errorf("%s: got %+v, want %d GiB of baseline gp3", name, aws, tt.gib)
 		}
-		var exceeded []metrics.Metric
-		for _, threshold := range aws.Restart.Exceeded {
-			exceeded = append(exceeded, threshold.Metric)
+		o, err := capacity.NewOutlook(capacity.Request{Workload: tt.workload, Thresholds: thresholdsFor(t, tt.workload)})
+		if err != nil {
+			t.Fatal(err)
 		}
-		if !slices.Equal(exceeded, tt.missed) {
-			t.Errorf("%s: the restart misses %v, want %v", name, exceeded, tt.missed)
+		var exceeded []metrics.Metric
+		for _, f := range o.Today.Verdict.Problems() {
+			exceeded = append(exceeded, f.Metric())
+		}
+		slices.Sort(exceeded)
+		if !slices.Equal(exceeded, slices.Sorted(slices.Values(tt.missed))) || o.Status > results.Warn {
+			t.Errorf("%s: %v for %v, want warnings for %v", name, o.Status, exceeded, tt.missed)
 		}
 	}
 }
@@ -119,8 +126,12 @@ func TestRestartThresholdOfTheUser(t *testing.T) {
 			t.Errorf("%s: got %s and unmodeled thresholds %v, want %s", tt.threshold, got, recommendation.Unmodeled, tt.aws)
 		}
 		minimal := capacity.Volume{Name: "minimum", Restart: recommendation.Restart}
+		threshold := runtest.Threshold(t, tt.threshold, profiles.LevelFail)
 		for _, v := range append(recommendation.Volumes, minimal) {
-			if slices.ContainsFunc(v.Restart.Exceeded, func(th profiles.Threshold) bool { return th.Custom }) {
+			seconds := map[metrics.Metric]float64{
+				metrics.Startup: v.Restart.Startup, metrics.CrashRecovery: v.Restart.CrashRecovery, metrics.WarmupWait: v.Restart.Warmup.MaxWait,
+			}
+			if !threshold.Passes(seconds[threshold.Metric]) {
 				t.Errorf("%s misses %s: %+v", v.Name, tt.threshold, v.Restart)
 			}
 		}
@@ -184,8 +195,8 @@ func TestVolumesHaveTheRequiredRates(t *testing.T) {
 		w := generateWorkload(random, 1)
 		recommendation := mustRecommend(t, w)
 		for _, v := range recommendation.With(capacity.Recommended, capacity.Alternative) {
-			lacksIOPS := max(v.IOPS, v.BurstIOPS) < recommendation.IOPS.Required
-			lacksThroughput := max(v.Throughput, v.BurstThroughput) < recommendation.Throughput.Required
+			lacksIOPS := v.IOPS < recommendation.IOPS.Required
+			lacksThroughput := v.Throughput < recommendation.Throughput.Required
 			if lacksIOPS || lacksThroughput {
 				t.Fatalf("%+v: %+v has less than %v IOPS and %v B/s", w, v, recommendation.IOPS.Required, recommendation.Throughput.Required)
 			}

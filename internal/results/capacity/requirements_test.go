@@ -53,7 +53,7 @@ func generateWorkload(r *rand.Rand, groups int) (w workload.Workload) {
 }
 
 // idealVolume is a volume that delivers exactly its limits.
-type idealVolume struct{ iops, throughput, sustainedThroughput, size, fsyncLatency float64 }
+type idealVolume struct{ iops, throughput, size, fsyncLatency float64 }
 
 // run returns what check measures on v if the real demand is excess times that of the formula.
 func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *results.Run {
@@ -68,7 +68,7 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	runtest.AddScalar(run, metrics.DemandRandomReads, excess*d.RandomReads)
 	reads := runtest.AddScalar(run, metrics.ReadThroughput, v.throughput)
 	reads.Metrics = append(reads.Metrics, metrics.WarmupWait)
-	runtest.AddScalar(run, metrics.Startup, excess*d.StartupReads/v.sustainedThroughput)
+	runtest.AddScalar(run, metrics.Startup, excess*d.StartupReads/v.throughput)
 	runtest.AddScalar(run, metrics.WriteIOPS, v.iops)
 	runtest.AddScalar(run, metrics.WriteThroughput, v.throughput)
 	addLatency := func(m metrics.Metric, seconds float64) {
@@ -80,7 +80,7 @@ func (v idealVolume) run(t *testing.T, w workload.Workload, excess float64) *res
 	addLatency(metrics.WriteFullStateSync, max(1e-3, excess*d.LargestSync/v.throughput))
 	addLatency(metrics.Fsync, max(v.fsyncLatency, 3/v.iops))
 	if w.StoreSize() > 0 {
-		runtest.AddScalar(run, metrics.CrashRecovery, excess*d.RecoveryReads/v.sustainedThroughput)
+		runtest.AddScalar(run, metrics.CrashRecovery, excess*d.RecoveryReads/v.throughput)
 	}
 	for i, g := range w.Streams {
 		blockLoad := measure.Value(metrics.BlockLoad, 0.8*v.throughput).Of(w.Scope(i))
@@ -108,12 +108,11 @@ func TestRequirementsPass(t *testing.T) {
 			t.Logf("%+v", w)
 			r := mustRecommend(t, w)
 			throughput, latency := r.Throughput.Required, r.FsyncLatency.Required
-			headline := idealVolume{r.IOPS.Required, throughput, throughput, r.Size.Required, latency}
+			headline := idealVolume{r.IOPS.Required, throughput, r.Size.Required, latency}
 			volumes := map[string]idealVolume{"headline": headline}
 			for _, v := range r.Volumes {
 				if v.Fit != capacity.Insufficient {
-					iops, burst := max(v.IOPS, v.BurstIOPS), max(v.Throughput, v.BurstThroughput)
-					volumes[v.Name] = idealVolume{iops, burst, v.Throughput, float64(v.MinSize), latency}
+					volumes[v.Name] = idealVolume{v.IOPS, v.Throughput, float64(v.MinSize), latency}
 				}
 			}
 			for name, v := range volumes {
@@ -130,7 +129,7 @@ func TestRequirementsPass(t *testing.T) {
 					t.Errorf("%s is %+v, want at least %+v", name, v, headline)
 				}
 			}
-			half := idealVolume{headline.iops / 2, throughput / 2, throughput / 2, headline.size, latency}
+			half := idealVolume{headline.iops / 2, throughput / 2, headline.size, latency}
 			// An ideal run shows no idle fsync latency, no backlog, and no cold reads of a lower rate.
 			hasSmallStream := slices.ContainsFunc(w.Streams, func(g workload.StreamGroup) bool {
 				return g.StaysInPageCache() && g.DeletesOldest()
@@ -187,8 +186,15 @@ func TestRequiredFsyncLatency(t *testing.T) {
 		if knownToBeSlow && v.Fit != capacity.Insufficient {
 			t.Errorf("%s is %s", v.Name, v.Fit)
 		}
-		if v.Fit != capacity.Insufficient && !slices.Contains(v.Unknown, capacity.FsyncLatency) {
-			t.Errorf("%s has no published latency, but only %v is unknown", v.Name, v.Unknown)
+		if v.Fit == capacity.Insufficient {
+			continue
+		}
+		o, err := capacity.NewOutlook(capacity.Request{Workload: w, Thresholds: thresholdsFor(t, w), Volume: givenVolume(t, v.Name, units.Size(v.MinSize))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if o.Status != results.Inconclusive || !slices.Contains(o.Forecast.Unknown, capacity.FsyncLatency) {
+			t.Errorf("%s has no published latency, but gets %v, and only %v is unknown", v.Name, o.Status, o.Forecast.Unknown)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func TestSavedPlanWithFixedWarning(t *testing.T) {
 	if v.Status != results.Warn || rateOf(c.Recommended) != 1000 || !c.RecommendedAtLeast || c.MachineLimit != "" {
 		t.Errorf("%v with %+v, limited by %q; want a warning and at least 1,000 msg/s", v.Status, c.Recommended, c.MachineLimit)
 	}
-	if f := capacity.ForecastOfPlan(plan, c); f == nil || f.RunsOut == nil {
+	if f := capacity.ForecastOfPlan(plan, v, c); f == nil || f.RunsOut == nil {
 		t.Errorf("the forecast is %+v, want one in which the volume runs out", f)
 	}
 }

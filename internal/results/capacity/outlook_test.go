@@ -10,7 +10,7 @@ import (
 )
 
 // More servers than were tested get less of a pool, but as much of their own disks.
-func TestWhatIfDividesAPoolAmongAllServers(t *testing.T) {
+func TestOutlookDividesAPoolAmongAllServers(t *testing.T) {
 	own := runtest.Volume{Alone: runtest.Rates{IOPS: 3000, Throughput: 300e6}}
 	pool := runtest.Pool(t, runtest.Rates{IOPS: 9000, Throughput: 900e6})
 	for name, tt := range map[string]struct {
@@ -28,9 +28,9 @@ func TestWhatIfDividesAPoolAmongAllServers(t *testing.T) {
 		w.Streams[0].Count *= tt.servers / 3
 		w.Streams[0].Consumers[0].Count *= tt.servers / 3
 		w = w.At(workload.Scenario{})
-		got, err := NewWhatIf(tt.check, Request{Workload: w, Thresholds: profiles.ForVolume(w)})
-		if err != nil || got.Volume.IOPS != tt.iops || (got.Short != nil) != tt.isShort {
-			t.Errorf("%s: %v IOPS, and short of %+v (%v)", name, got.Volume.IOPS, got.Short, err)
+		got, err := NewOutlook(Request{Saved: SavedCheck(tt.check), Workload: w, Thresholds: profiles.ForVolume(w)})
+		if err != nil || got.Volume.IOPS != tt.iops || (got.Status == results.Fail) != tt.isShort {
+			t.Errorf("%s: %v IOPS, %v (%v)", name, got.Volume.IOPS, got.Status, err)
 		}
 	}
 }
