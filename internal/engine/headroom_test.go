@@ -10,7 +10,7 @@ import (
 	"storebench/internal/results/evaluate"
 )
 
-// A check passes just below its headroom.
+// Just below its headroom, a check has no failure and no new problem.
 func TestCheckPassesAtHeadroom(t *testing.T) {
 	shape := func(server, group string) string {
 		return "workload: {server: {" + server + "}, streams: [{count: 2, size: 1KiB, " + group + "}]}"
@@ -42,13 +42,14 @@ func TestCheckPassesAtHeadroom(t *testing.T) {
 				req.Profile.Workload = req.Profile.Workload.At(workload.Scenario{Rate: factor})
 				return volume.check(t, req)
 			}
-			h := capacity.EstimateHeadroom(checkAt(1))
+			given := checkAt(1)
+			h := capacity.EstimateHeadroom(given)
 			if h == nil || h.Ratio == 0 {
 				t.Fatalf("headroom %+v", h)
 			}
-			for _, f := range evaluate.Run(checkAt(0.97 * h.Ratio)).Problems() {
-				// The headroom is about the volume, and the sizing model allows for a slow restart.
-				if !f.AboutColdStart() && f.Rule != evaluate.RuleMemory {
+			below := evaluate.Run(checkAt(0.97 * h.Ratio))
+			for _, f := range append(below.With(evaluate.Failed, evaluate.Inconclusive), below.WorseThan(evaluate.Run(given))...) {
+				if f.Rule != evaluate.RuleMemory { // the headroom is about the volume
 					t.Errorf("%s is %s just below the headroom %+v", f.ID(), f.Outcome, h)
 				}
 			}

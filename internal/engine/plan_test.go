@@ -44,8 +44,8 @@ func acceptingReplacement(t *testing.T) Request {
 	return req
 }
 
-// Whatever limits a volume, check passes at the loads that plan and its own headroom call passing. It
-// also passes one step above the recommended load, and no longer at two.
+// Whatever limits a volume, check passes at the load that plan recommends and one step above it, and no longer at two. Within
+// its own headroom, it neither fails nor gets worse.
 func TestPlanAgreesWithCheck(t *testing.T) {
 	const space = metrics.Metric(capacity.Space)
 	random := rand.New(rand.NewPCG(66, 0))
@@ -80,7 +80,8 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 			if len(c.Trials) > 7 {
 				t.Errorf("the search took %d trials", len(c.Trials))
 			}
-			headroom := capacity.EstimateHeadroom(v.check(t, scaled(1))).Ratio
+			given := v.check(t, scaled(1))
+			headroom := capacity.EstimateHeadroom(given).Ratio
 			recommended := levelOf(c.Recommended.Factor)
 			worstAtNextLevel := results.Pass
 			if recommended == 0 || want == space { // these loads have no margin
@@ -91,7 +92,7 @@ func TestPlanAgreesWithCheck(t *testing.T) {
 				best, worst results.Status
 			}{
 				{c.Recommended.Factor, results.Pass, results.Pass},
-				{0.9 * headroom, results.Pass, results.Pass},
+				{0.9 * headroom, results.Pass, min(results.Warn, evaluate.Run(given).Status)},
 				{factorAt(recommended + 1), results.Pass, worstAtNextLevel},
 				{factorAt(recommended + 2), results.Warn, results.Fail},
 				{c.Limit.Factor, results.Pass, results.Warn},
@@ -147,7 +148,8 @@ func TestPlanWithFixedCosts(t *testing.T) {
 			text: "recommended load is 80 msg/s"},
 		"elections fail": {iops: 3000, electionPerAsset: 0.1, want: results.Fail, maxTrials: 4,
 			text: "none passed with a margin, down to 1 msg/s"},
-		"elections warn": {iops: 3000, electionPerAsset: 0.05, want: results.Warn, maxTrials: 6,
+		// Two trials show that the warning is fixed. The search then rises from the headroom: 20, 25, 31.5, 50 and 40 times.
+		"elections warn": {iops: 3000, electionPerAsset: 0.05, want: results.Warn, maxTrials: 7,
 			text: "No lower rate removes the warning about Raft election max"},
 		"the store does not fit": {iops: 3000, stored: 1 << 40, want: results.Fail, text: "No load is recommended"},
 	} {
@@ -193,7 +195,7 @@ func TestFixedWarningDoesNotSteerTheSearch(t *testing.T) {
 		if verdict.Status != results.Warn || c.Recommended == nil || c.Recommended.Rate != 12_500 || len(c.FixedWarnings) != 1 {
 			t.Fatalf("%s: %v with %+v, want a warning and 12,500 msg/s", name, verdict.Status, c.Recommended)
 		}
-		if len(plan.Trials) > 4+tt.extraTrials || capacity.ForecastOfPlan(plan, c) == nil {
+		if len(plan.Trials) > 4+tt.extraTrials || capacity.ForecastOfPlan(plan, verdict, c) == nil {
 			t.Errorf("%s: %d trials, or no forecast", name, len(plan.Trials))
 		}
 		for _, trial := range plan.Trials {
@@ -219,9 +221,9 @@ func TestRecoveryOfGrowingStoreLimitsTheLoad(t *testing.T) {
 }
 
 func TestInterruptedPlanRecommendsWhatItHasProven(t *testing.T) {
-	// This volume passes 25, 31.5, 40 and 63 times the workload, in that order. The highest pass keeps a margin, and the
-	// sizing model allows no more than 25 times, so the search ends after those four trials.
-	for trials, want := range []float64{1000, 1000, 25_000, 25_000, 25_000} {
+	// This volume passes 20, 25, 31.5 and 50 times the workload, in that order. The next level may not pass, so the
+	// recommended load is at most 1.25/1.5 of the highest pass.
+	for trials, want := range []float64{1000, 1000, 20_000, 25_000, 31_500} {
 		v := gp3Volume()
 		v.simulate(t, func(t *testing.T) {
 			ctx, interrupt := context.WithCancel(t.Context())
@@ -244,17 +246,14 @@ func TestInterruptedPlanRecommendsWhatItHasProven(t *testing.T) {
 			plan, err := Plan(ctx, acceptingReplacement(t), false)
 			must(t, err)
 			_, c := capacity.OfPlan(plan)
-			if plan.Unfinished != (trials < 4) || c.Recommended == nil || c.Recommended.Rate != want || !c.RecommendedAtLeast {
+			if !plan.Unfinished || c.Recommended == nil || c.Recommended.Rate != want || !c.RecommendedAtLeast {
 				t.Errorf("after %d trials: recommended %+v, want at least %v msg/s", trials, c.Recommended, want)
-			}
-			if c.LimitedByModel != (trials >= 3) {
-				t.Errorf("after %d trials: limited by the model: %v", trials, c.LimitedByModel)
 			}
 		})
 	}
 }
 
-// syncLimitedVolume is like the volume of the sample plan. Its headroom is 25, and its periodic sync warns from 20 times
+// syncLimitedVolume is like the volume of the sample plan. Its headroom is 21, and its periodic sync warns from 20 times
 // the default workload. In the first runs at a rate, as many as disturbances has for it, one operation takes long enough
 // for a warning.
 func syncLimitedVolume(metric metrics.Metric, disturbances map[float64]int) fakeVolume {
@@ -280,7 +279,7 @@ func TestPlanRepeatsWhatOneSlowOperationDecided(t *testing.T) {
 		recommended  float64
 		verdict      results.Status
 	}{
-		{"undisturbed", metrics.BlockWrite, nil, []float64{25, 20, 12.5, 16}, 12_500, results.Pass},
+		{"undisturbed", metrics.BlockWrite, nil, []float64{20, 16, 20, 12.5}, 12_500, results.Pass},
 		{"a write in the check", metrics.BlockWrite, map[float64]int{1000: 1}, nil, 12_500, results.Warn},
 		{"an election in the check", metrics.Election, map[float64]int{1000: 1}, nil, 12_500, results.Warn},
 		{"a write in the highest pass", metrics.BlockWrite, map[float64]int{16_000: 1}, nil, 12_500, results.Pass},

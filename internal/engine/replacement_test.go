@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"regexp"
 	"strings"
@@ -82,21 +84,31 @@ func TestNoPassWithoutTheCatchup(t *testing.T) {
 	}
 }
 
-// The Fix names both the memory and the volume, and a check with both passes.
+// A server needs 520 MiB, and what it receives in 15 s and with 2 s of saved credit. So a faster volume takes more memory.
 func TestFixForMemoryAllowsForTheFasterVolume(t *testing.T) {
 	run := gp3Volume().check(t, newRequest(t, profiles.Default, manyStreams("memory_limit: 1GiB", "stored: 8GB")))
-	text := strings.Join(strings.Fields(reportText(t, run)), " ")
-	for _, want := range []string{"4.8 GiB of memory and GOMEMLIMIT=3686MiB", "301 MB/s", "wait during a replacement"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the report lacks %q:\n%s", want, text)
+	least, whole := capacity.FixesFor(run, evaluate.Run(run))
+	if pod := capacity.RecoveryOf(run.Whole()).Pod; pod.MemorySettings != least.MemorySettings {
+		t.Errorf("the Helm values %+v differ from the fix %+v", pod, least.MemorySettings)
+	}
+	for _, tt := range []struct {
+		fix        capacity.Fix
+		throughput float64 // 0 if the volume can stay
+		gibibytes  float64
+		verdict    results.Status
+	}{
+		{least, 0, 2.5, results.Warn},
+		{whole, 301e6, 5.3, results.Pass},
+	} {
+		fix := tt.fix
+		if fix.Volume != (capacity.Amounts{Throughput: tt.throughput}) || fix.MemoryLimit != math.Floor(tt.gibibytes*(1<<30)) || fix.Verdict != tt.verdict {
+			t.Errorf("%+v and %+v for %v, want %v B/s and %v GiB for %v", fix.Volume, fix.MemorySettings, fix.Verdict, tt.throughput, tt.gibibytes, tt.verdict)
 		}
-	}
-	if pod := capacity.RecoveryOf(run.Whole()).Pod; pod.GoMemLimit != 3686<<20 {
-		t.Errorf("the Helm values %+v differ from the fix", pod)
-	}
-	fixed := newRequest(t, profiles.Default, manyStreams("memory_limit: 4.8GiB, gomemlimit: 3686MiB", "stored: 8GB"))
-	if v := evaluate.Run(volumeWith(301e6).check(t, fixed)); v.Status != results.Pass {
-		t.Errorf("with the fix: %v for %+v", v.Status, v.Problems())
+		settings := fmt.Sprintf("memory_limit: %.0fB, gomemlimit: %.0fB", fix.MemoryLimit, fix.GoMemLimit)
+		fixed := newRequest(t, profiles.Default, manyStreams(settings, "stored: 8GB"))
+		if v := evaluate.Run(volumeWith(cmp.Or(tt.throughput, 125e6)).check(t, fixed)); v.Status != tt.verdict {
+			t.Errorf("with %s: %v for %+v, want %v", settings, v.Status, v.Problems(), tt.verdict)
+		}
 	}
 }
 
@@ -108,13 +120,13 @@ func TestCheckAndPlanAgreeOnRecovery(t *testing.T) {
 		gp3, err := volumetype.Find("gp3")
 		must(t, err)
 		given := capacity.GivenVolume{Type: gp3, Size: 100 << 30}
-		run := volumeWith(given.Supply().Limits.Throughput.Sustained).check(t, req)
+		run := volumeWith(125<<20).check(t, req)
 		outlook, err := capacity.NewOutlook(capacity.Request{Workload: run.Workload, Thresholds: run.Thresholds, Volume: given})
 		must(t, err)
 		checked, planned := capacity.RecoveryOf(run.Whole()), outlook.Recovery
 		same := func(a, b float64) bool { return math.Abs(a/b-1) < 0.01 }
 		sameTimes := same(checked.Replacement.Seconds, planned.Replacement.Seconds) && same(checked.Replacement.Wait, planned.Replacement.Wait)
-		if !sameTimes || checked.Memory != planned.Memory || checked.Pod != planned.Pod || checked.ForQuickAcks != planned.ForQuickAcks {
+		if !sameTimes || checked.Memory != planned.Memory || checked.Pod != planned.Pod {
 			t.Errorf("%q: check has %+v with %+v, and plan %+v with %+v", servers, checked, checked.Replacement, planned, planned.Replacement)
 		}
 	}
@@ -141,21 +153,16 @@ func TestSuggestedThresholdAcceptsTheWait(t *testing.T) {
 	}
 }
 
-func TestStreamsWithOneReplicaDoNotFailForMemory(t *testing.T) {
-	req := newRequest(t, profiles.Default, manyStreams("memory_limit: 256MiB", "stored: 8GB, replicas: 1"))
-	if v := evaluate.Run(gp3Volume().check(t, req)); v.Status != results.Warn {
-		t.Errorf("%v for %+v, want a warning", v.Status, v.Problems())
+// The memory is the servers' problem, so a later report with more of it must find all that the volume can do.
+func TestTooLittleMemoryEndsNoCheck(t *testing.T) {
+	req := newRequest(t, profiles.Default, manyStreams("memory_limit: 64MiB", "stored: 8GB"))
+	req.FailFast = true
+	run := volumeWith(300e6).check(t, req)
+	if v := evaluate.Run(run); v.Status != results.Fail || run.StoppedEarly {
+		t.Errorf("%v, and stopped early: %t; want a whole check that fails", v.Status, run.StoppedEarly)
 	}
-}
-
-// The memory that a server needs depends on the throughput, so a run must not end before it has measured that.
-func TestTooLittleMemoryWaitsForTheThroughput(t *testing.T) {
-	run := gp3Volume().check(t, newRequest(t, profiles.Default, manyStreams("memory_limit: 64MiB", "stored: 8GB")))
-	if certain, _ := evaluate.CertainFailure(run.Whole()); !certain {
-		t.Error("the failure of the whole run is not certain")
-	}
-	run.Rounds = run.Rounds.OfStep("fsync")
-	if certain, _ := evaluate.CertainFailure(run.Whole()); certain {
-		t.Error("the run would end after its first step")
+	run.Workload.Server.SetMemory(32 << 30)
+	if v := evaluate.Run(run); v.Status != results.Pass {
+		t.Errorf("with enough memory: %v for %+v", v.Status, v.Problems())
 	}
 }

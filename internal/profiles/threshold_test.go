@@ -140,10 +140,11 @@ func TestOverrideKeepsStricterWarning(t *testing.T) {
 		stays                bool
 	}{
 		{"iops_share < 100%", "iops_share < 150%", "iops_share < 145%", true},
-		{"iops_share < 100%", "iops_share < 150%", "iops_share < 150%", true},
+		{"iops_share < 100%", "iops_share < 150%", "iops_share < 150%", false},
 		{"iops_share < 100%", "iops_share < 150%", "iops_share < 90%", false},
 		{"iops_share < 100%", "iops_share < 150%", "iops_share < 200%", false},
 		{"publish_rate > 2x", "publish_rate > 1x", "publish_rate > 150/s", true},
+		{"publish_rate > 2x", "publish_rate > 1x", "publish_rate > 100/s", false},
 		{"publish_rate > 2x", "publish_rate > 1x", "publish_rate > 50/s", false},
 	} {
 		warn := mustParse(t, tt.warn)
@@ -151,6 +152,22 @@ func TestOverrideKeepsStricterWarning(t *testing.T) {
 		got := profiles.Override([]profiles.Threshold{mustParse(t, tt.fail), warn}, 100, mustParse(t, tt.override))
 		if slices.Contains(got, warn) != tt.stays {
 			t.Errorf("%s gives %v; want the warning to stay: %v", tt.override, got, tt.stays)
+		}
+	}
+}
+
+// An override that equals the built-in failure threshold accepts all below it. A saved run has the user's overrides already, and
+// giving one of those again must change nothing.
+func TestOverrideThatEqualsTheFailureThreshold(t *testing.T) {
+	builtIn := []profiles.Threshold{mustParse(t, "replacement_wait < 5s"), mustParse(t, "replacement_wait < 2s")}
+	builtIn[1].Level = profiles.LevelWarn
+	for text, remaining := range map[string]int{"replacement_wait < 4999ms": 2, "replacement_wait < 5s": 1, "replacement_wait < 5001ms": 1} {
+		once := profiles.Override(builtIn, 1, mustParse(t, text))
+		if len(once) != remaining || !once[0].Custom {
+			t.Errorf("%s gives %v, want %d thresholds", text, once, remaining)
+		}
+		if diff := cmp.Diff(once, profiles.Override(once, 1, mustParse(t, text))); diff != "" {
+			t.Errorf("%s (-once +twice):\n%s", text, diff)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestRoundTrip(t *testing.T) {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", name, diff)
 			}
-			diff := cmp.Diff(evaluation(want), evaluation(got), cmpopts.IgnoreUnexported(benchmark.Row{}, capacity.Trial{}))
+			diff := cmp.Diff(evaluation(want), evaluation(got), cmpopts.IgnoreUnexported(benchmark.Row{}, capacity.Trial{}), cmp.AllowUnexported(evaluate.Finding{}))
 			if diff != "" {
 				t.Errorf("evaluation of %s (-want +got):\n%s", name, diff)
 			}

@@ -114,30 +114,6 @@ func TestMemoryCoversRealServers(t *testing.T) {
 	}
 }
 
-func TestMemoryRisk(t *testing.T) {
-	const gib = 1 << 30
-	for name, tt := range map[string]struct {
-		stored units.Size
-		server Server
-		want   MemoryRisk
-	}{
-		"no limit":                    {8e9, Server{}, MemorySuffices},
-		"an assumed limit":            {8e9, Server{Memory: gib, MemoryAssumed: true}, MemorySuffices},
-		"too low":                     {8e9, Server{Memory: gib, GoMemLimit: gib * 3 / 4}, MemoryTooLow},
-		"too low for large streams":   {0, Server{Memory: gib, GoMemLimit: gib * 3 / 4}, MemoryMayBeTooLow},
-		"without GOMEMLIMIT":          {8e9, Server{Memory: 4 * gib}, MemoryNeedsGoMemLimit},
-		"GOMEMLIMIT at the limit":     {8e9, Server{Memory: 4 * gib, GoMemLimit: 4 * gib}, MemoryNeedsGoMemLimit},
-		"GOMEMLIMIT below live data":  {8e9, Server{Memory: 4 * gib, GoMemLimit: 100 << 20}, GoMemLimitTooLow},
-		"the same with ample memory":  {8e9, Server{Memory: 64 * gib, GoMemLimit: 100 << 20}, GoMemLimitTooLow},
-		"with GOMEMLIMIT":             {8e9, Server{Memory: 4 * gib, GoMemLimit: 3 * gib}, MemorySuffices},
-		"enough even for the garbage": {8e9, Server{Memory: 8 * gib}, MemorySuffices},
-	} {
-		if got := tt.server.MemoryRisk(lightStreams(32, tt.stored).MemoryNeed(125e6, 125e6)); got != tt.want {
-			t.Errorf("%s: risk %d, want %d", name, got, tt.want)
-		}
-	}
-}
-
 // Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
 func TestReplacementWaitsForTheFsyncsOfTheVolume(t *testing.T) {
 	w := Workload{

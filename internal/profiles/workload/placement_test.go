@@ -275,6 +275,39 @@ func TestEachServerHasItsOwnStreams(t *testing.T) {
 	}
 }
 
+func TestFewLayoutsAreOversized(t *testing.T) {
+	random := rand.New(rand.NewPCG(4, 4))
+	const clusters = 1000
+	amounts := func(d Demand) []float64 { return []float64{d.IOPS(), d.Throughput(), d.Space} }
+	isEqual := func(need, peak float64) bool { return math.Abs(need-peak) <= 1e-6*peak } // rates are rounded
+	tooLarge := 0
+	for range clusters {
+		w, servers := withRandomLayout(randomCluster(random), random)
+		peaks := make([]float64, 3)
+		for _, server := range servers {
+			for i, amount := range amounts(server.Demand()) {
+				peaks[i] = max(peaks[i], amount)
+			}
+		}
+		placed := w.At(Scenario{})
+		for i, peak := range peaks {
+			if got := Most(placed, func(server Workload) float64 { return amounts(server.Demand())[i] }); !isEqual(got, peak) {
+				t.Fatalf("the servers are sized for %v, and need %v, in %+v", got, peak, w)
+			}
+		}
+		tested := placed.Bound(func(Workload) []float64 { return nil }).Demand()
+		if tested.IOPS() > 1.5*peaks[0] || tested.Throughput() > 1.5*peaks[1] { // the space is judged for each real server
+			tooLarge++
+		}
+	}
+	// A check runs one load of whole streams, which must reach the peak of every quantity. If different servers have those peaks,
+	// it needs a stream of each. That is mostly one or two more than a real server holds, but here one stream can dominate a server.
+	const known = 55
+	if tooLarge > known {
+		t.Errorf("the checked load of %d of %d clusters needs over 1.5 times the peak of a real server, want at most %d", tooLarge, clusters, known)
+	}
+}
+
 func TestUntestedServers(t *testing.T) {
 	bulky := clusterGroup("bulky", 1, 1, 100)
 	bulky.Size = 1 << 20

@@ -140,7 +140,8 @@ func TestSetKind(t *testing.T) {
 func TestScaledStoredFollowsMaxAge(t *testing.T) {
 	const hour = units.Duration(time.Hour)
 	for config, want := range map[StreamConfig]units.Size{
-		{}: 1e6, {MaxBytes: 1e7}: 1e6, {MaxAge: hour}: 10e6, {MaxAge: hour, MaxMsgs: 7200}: 2e6,
+		{}: 1e6, {MaxBytes: 1e7}: 1e6, {MaxAge: hour}: 10e6,
+		{MaxAge: hour, MaxMsgs: 7200}: 7200 * (1024 + 64), // ten times its 919 messages would exceed max_msgs
 	} {
 		w := of(Server{}, StreamGroup{Rate: 1, Size: 1024, Stored: 1e6, Config: config})
 		if got := w.At(Scenario{Rate: 10}).Stored(); got != want {

@@ -94,3 +94,19 @@ func TestCheckedLoadOfSimilarServersIsThatOfOne(t *testing.T) {
 		t.Errorf("the load takes %+v, and the real servers at most %+v", got, worst)
 	}
 }
+
+func TestCheckedLoadIsRarelyOversized(t *testing.T) {
+	t.Parallel()
+	const clusters = 1000
+	tooLarge := 0
+	for seed := range uint64(clusters) {
+		load := loadToCheck(t, newClusterGenerator(seed).cluster())
+		got, peak := load.Demand(), load.HighestDemand()
+		if got.IOPS() > 1.5*peak.IOPS() || got.Throughput() > 1.5*peak.Throughput() {
+			tooLarge++
+		}
+	}
+	if tooLarge > 3*clusters/100 {
+		t.Errorf("the checked load of %d of %d clusters needs over 1.5 times the peak of a real server", tooLarge, clusters)
+	}
+}

@@ -132,8 +132,10 @@ func TestForecastOfPlan(t *testing.T) {
 	}
 	check := func(name string, got *capacity.RunOut, month int) {
 		t.Helper()
-		if got == nil || got.Month != month {
-			t.Errorf("%s: %+v, want month %d", name, got, month)
+		if got == nil {
+			t.Errorf("%s: never, want month %d", name, month)
+		} else if got.Month != month {
+			t.Errorf("%s: month %d for %s, want month %d", name, got.Month, got.Finding.ID(), month)
 		}
 	}
 	doubling := forecast(1)

@@ -54,7 +54,7 @@ func planOf(t *testing.T, w workload.Workload) needs {
 		t.Fatal(err)
 	}
 	n := serverNeeds(t, w)
-	n["status"] = float64(slices.Index([]results.Status{results.Pass, results.Warn, results.Incomplete, results.Fail}, o.Status))
+	n["status"] = float64(o.Status - results.Pass)
 	n.addAmounts("grown ", o.Amounts())
 	n.addAmounts("all up ", o.ServerLoss.AllUp.Amounts)
 	n.addAmounts("one removed ", o.ServerLoss.OneRemoved.Amounts)
@@ -102,6 +102,7 @@ func TestLayoutNeedsWhatItsWorstServerDoes(t *testing.T) {
 }
 
 func TestAnotherStreamNeverNeedsLess(t *testing.T) {
+	t.Parallel()
 	forClusters(func(r clusterGenerator, c cluster) {
 		more := r.withGroup(c, 1, nil)
 		planOf(t, more.withLayout()).mustReach(t, planOf(t, c.withLayout()), "with a layout", more.withLayout())
@@ -110,6 +111,7 @@ func TestAnotherStreamNeverNeedsLess(t *testing.T) {
 }
 
 func TestHigherLoadNeverNeedsLess(t *testing.T) {
+	t.Parallel()
 	changes := []struct {
 		name  string
 		apply func(*workload.StreamGroup)
@@ -141,6 +143,7 @@ func TestHigherLoadNeverNeedsLess(t *testing.T) {
 
 // The bound for an unknown layout is for streams that nats-server has placed, on servers that were all up.
 func TestForgettingTheLayoutNeverNeedsLess(t *testing.T) {
+	t.Parallel()
 	forClusters(func(r clusterGenerator, c cluster) {
 		known := c.withLayout()
 		if known.At(workload.Growth(1.3)).OutgrownLimits() != nil { // nats-server would have chosen other servers

@@ -30,7 +30,10 @@ type setup struct {
 	Rate       float64
 	Size       units.Size
 	HasLayout  bool
-	Fraction   float64 // of the workload that ran
+	Fraction   float64    // of the workload that ran
+	Stored     units.Size // or 0 if that is unknown
+	Memory     units.Size
+	GoMemLimit units.Size
 
 	Volumes       int
 	OneFileSystem bool
@@ -47,8 +50,10 @@ type setup struct {
 	LateIOPS float64
 	// Refilled adds a later saturation, which has the first window of IOPS all the time.
 	Refilled bool
-	Stall    time.Duration
-	StallAt  metrics.Metric // in the last round of this metric
+	// LowerBound reports that the test machine limited the saturations of the throughput.
+	LowerBound bool
+	Stall      time.Duration
+	StallAt    metrics.Metric // in the last round of this metric
 }
 
 func pick[T any](random *rand.Rand, values ...T) T { return values[random.IntN(len(values))] }
@@ -82,6 +87,10 @@ func generateSetup(random *rand.Rand) setup {
 	s.IOPS = slices.Repeat([]float64{iops}, windows)
 	s.Throughput = slices.Repeat([]float64{throughput}, windows)
 	s.LateIOPS = pick(random, 0, 0, iops, iops/30)
+	s.LowerBound = random.IntN(5) == 0
+	s.Stored = pick[units.Size](random, 0, 100<<20, 2*gib, 10*gib)
+	s.Memory = pick[units.Size](random, gib, 2*gib, 4*gib, 16*gib, 64*gib, 64*gib)
+	s.GoMemLimit = pick(random, 0, s.Memory*3/4, s.Memory*3/4)
 	return s
 }
 
@@ -93,12 +102,14 @@ func (s setup) limits() volumetype.Limits {
 
 func (s setup) workload() workload.Workload {
 	w := runtest.Workload()
-	w.Server.Memory = 8 * gib
+	w.Server.Memory = s.Memory
+	w.Server.GoMemLimit = s.GoMemLimit
 	if s.SyncAlways {
 		w.Server.SyncInterval = workload.SyncAlways
 	}
 	w.Streams[0].Rate = s.Rate
 	w.Streams[0].Size = s.Size
+	w.Streams[0].Stored = s.Stored
 	if s.HasLayout {
 		w.Streams[0].Layout = map[string]int{"a": 4, "b": 3, "c": 3, "d": 2}
 		w.Servers = 4
@@ -155,7 +166,9 @@ func (s setup) volume(t *testing.T, isLast bool) *results.Run {
 		if !isLast {
 			windows = slices.Repeat(windows[:1], len(windows))
 		}
-		return runtest.Saturated(metric, windows...)
+		round := runtest.Saturated(metric, windows...)
+		round.Measurements[0].AtLeast = s.LowerBound && metric != metrics.WriteIOPS
+		return round
 	}
 	load, others := healthyRounds(run.Workload, run.Thresholds)
 	if s.Uncounted {
@@ -216,6 +229,8 @@ func lowered(rates []float64, random *rand.Rand) []float64 {
 	return rates
 }
 
+const lessThroughput = "less throughput"
+
 // badNews are the changes that must not improve a verdict.
 var badNews = []struct {
 	name  string
@@ -226,9 +241,20 @@ var badNews = []struct {
 		s.StallAt = pick(random, metrics.Backlog, metrics.WriteIOPS, metrics.WriteThroughput)
 	}},
 	{"fewer IOPS", func(s *setup, random *rand.Rand) { s.IOPS = lowered(s.IOPS, random) }},
-	{"less throughput", func(s *setup, random *rand.Rand) { s.Throughput = lowered(s.Throughput, random) }},
+	{lessThroughput, func(s *setup, random *rand.Rand) { s.Throughput = lowered(s.Throughput, random) }},
 	{"more load", func(s *setup, random *rand.Rand) { s.Rate = math.Ceil(s.Rate * logUniform(random, 1, 5)) }},
 	{"a reduced load", func(s *setup, _ *rand.Rand) { s.Fraction /= 2 }},
+	{"less memory", func(s *setup, _ *rand.Rand) {
+		s.Memory /= 2
+		s.GoMemLimit /= 2
+	}},
+	{"no GOMEMLIMIT", func(s *setup, _ *rand.Rand) { s.GoMemLimit = 0 }},
+	{"a larger store", func(s *setup, _ *rand.Rand) { s.Stored *= 4 }},
+	{"an unknown size", func(s *setup, _ *rand.Rand) { s.Stored = 0 }},
+	{"a weaker test machine", func(s *setup, random *rand.Rand) {
+		s.LowerBound = true
+		s.Throughput = slices.Repeat([]float64{s.Throughput[0] / logUniform(random, 1, 5)}, len(s.Throughput))
+	}},
 	{"an unknown type", func(s *setup, _ *rand.Rand) { s.Type = "" }},
 	{"an unlisted instance", func(s *setup, _ *rand.Rand) {
 		if s.Instance != "" {
@@ -263,6 +289,10 @@ func TestBadNewsNeverImprovesVerdict(t *testing.T) {
 			verdicts := map[results.Status]int{}
 			for range generatedSetups {
 				s := generateSetup(random)
+				if change.name == lessThroughput { // a slower volume needs less memory, so that must not decide
+					s.Memory = 64 * gib
+					s.GoMemLimit = 48 * gib
+				}
 				worse := s
 				change.apply(&worse, random)
 				before := s.verdict(t).Status

@@ -32,7 +32,7 @@ func TestReducedCatchupPassesNothing(t *testing.T) {
 		run := savedCatchup(t, change)
 		run.Thresholds = runtest.Empty(t, "catchup_time.max < 1m", "catchup_memory < 1GiB", "server_memory < 1GiB",
 			"catchup_publish_ack.p50 < 1s", "catchup_errors <= 0", "catchup_missing <= 0", "catchup_memory < 1MiB").Thresholds
-		for _, f := range applyThresholds(run) {
+		for _, f := range applyThresholds(run, thresholdsOf(run)...) {
 			want := Inconclusive
 			if f.Metric() == metrics.CatchupMissing {
 				want = Passed

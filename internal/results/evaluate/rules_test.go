@@ -91,3 +91,24 @@ func TestFrozenFileSystemIsBlocked(t *testing.T) {
 		t.Errorf("cause %+v of %+v", f.Cause, f.Incident)
 	}
 }
+
+// The workload has 4 replicated streams and 43 consumers.
+func TestMaxHAAssets(t *testing.T) {
+	for _, tt := range []struct {
+		limit, replicas int
+		want            results.Status
+	}{{0, 3, pass}, {47, 3, pass}, {46, 3, warn}, {1, 1, pass}} {
+		run := runtest.Limited(t, runtest.Rates{IOPS: 3000, Throughput: 125e6})
+		run.Workload.Server.MaxHAAssets = tt.limit
+		run.Workload.Streams[0].Replicas = tt.replicas
+		v := Run(run)
+		if v.Status != tt.want {
+			t.Errorf("%+v: %v for %+v", tt, v.Status, v.Problems())
+		}
+		for _, f := range v.Problems() {
+			if f.Setting() != "max_ha_assets" || *f.Value != 46 || f.Bound != 47 {
+				t.Errorf("%+v: %+v, want 47 assets above the limit", tt, f)
+			}
+		}
+	}
+}

@@ -69,6 +69,10 @@ func TestEveryRuleHasAnEntry(t *testing.T) {
 	for _, name := range constantsOf(t, "finding.go", "Rule") {
 		switch Rule(name) {
 		case RuleThreshold, RuleIncident: // their findings have the entry of a metric or an incident
+		case RuleGrowth: // its finding holds the problem of a later month, which has the Fix
+			if CheckOf(name).Problem == nil {
+				t.Errorf("%s has no Problem", name)
+			}
 		case RulePlatform, RuleRegression, RuleRecommended: // Run and capacity.OfPlan add their findings
 			entryOf(t, name)
 		default:

@@ -322,7 +322,7 @@ func TestRelativeRateOfReducedLoad(t *testing.T) {
 	acks := runtest.LatenciesOf(metrics.PublishAck, runtest.Ops(500, time.Millisecond))
 	run := thresholdRun(t, "publish_ack.rate > 0.9x", one(acks))
 	run.Steps[0].Load = new(run.Workload.At(workload.Scenario{Rate: 0.5}))
-	if f := applyThresholds(run)[0]; f.Outcome != Passed || f.Threshold.Value != 450 {
+	if f := applyThresholds(run, run.Thresholds...)[0]; f.Outcome != Passed || f.Threshold.Value != 450 {
 		t.Errorf("%v: %s, want a bound of 450/s that passes", f.Threshold, f.Outcome)
 	}
 }

@@ -25,23 +25,19 @@ func TestShortfall(t *testing.T) {
 		name string
 		typ  string
 		size int64
-		need RequiredIO
+		need IORates
 		want *Shortfall
 	}{
-		{"idle", "gp2", 16 * gib, RequiredIO{}, nil},
-		{"at the limit", "gp2", 100 * gib, RequiredIO{Sustained: IORates{Reads: 100, Writes: 200, Bytes: 75 * mib}}, nil},
-		{"over the limit", "gp2", 16 * gib, RequiredIO{Sustained: IORates{Writes: 420, Bytes: mib}, WorstMinute: IORates{Writes: 420, Bytes: mib}},
+		{"idle", "gp2", 16 * gib, IORates{}, nil},
+		{"at the limit", "gp2", 100 * gib, IORates{Reads: 100, Writes: 200, Bytes: 75 * mib}, nil},
+		{"over the limit", "gp2", 16 * gib, IORates{Writes: 420, Bytes: mib},
 			&Shortfall{IOPS, 100, 420}},
-		{"burst credit covers the worst minute", "gp2", 100 * gib, RequiredIO{Sustained: IORates{Writes: 250}, WorstMinute: IORates{Writes: 3000}}, nil},
-		{"worst minute above the burst limit", "gp2", 100 * gib, RequiredIO{Sustained: IORates{Writes: 250}, WorstMinute: IORates{Writes: 3001}},
-			&Shortfall{IOPS, 3000, 3001}},
-		{"no burst credit", "gp3", 100 * gib, RequiredIO{Sustained: IORates{Writes: 2000}, WorstMinute: IORates{Writes: 3000, Bytes: 200 * mib}},
-			&Shortfall{Throughput, 125 * mib, 200 * mib}},
-		{"throughput only", "gp2", 16 * gib, RequiredIO{Sustained: IORates{Writes: 50, Bytes: 30 * mib}},
+		{"burst credits do not count", "gp2", 100 * gib, IORates{Writes: 301}, &Shortfall{IOPS, 300, 301}},
+		{"throughput only", "gp2", 16 * gib, IORates{Writes: 50, Bytes: 30 * mib},
 			&Shortfall{Throughput, 25 * mib, 30 * mib}},
-		{"reads only", "pd-standard", 100 * gib, RequiredIO{Sustained: IORates{Reads: 100}}, &Shortfall{IOPS, 75, 100}},
-		{"writes only", "pd-standard", 100 * gib, RequiredIO{Sustained: IORates{Writes: 100}}, nil},
-		{"mixed reads and writes", "pd-standard", 100 * gib, RequiredIO{Sustained: IORates{Reads: 75, Writes: 75}}, &Shortfall{IOPS, 100, 150}},
+		{"reads only", "pd-standard", 100 * gib, IORates{Reads: 100}, &Shortfall{IOPS, 75, 100}},
+		{"writes only", "pd-standard", 100 * gib, IORates{Writes: 100}, nil},
+		{"mixed reads and writes", "pd-standard", 100 * gib, IORates{Reads: 75, Writes: 75}, &Shortfall{IOPS, 100, 150}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got := mustLimits(t, tc.typ, tc.size).Shortfall(tc.need)
