@@ -53,6 +53,10 @@ func checkNamesEveryProblem(t *testing.T, r report.Report) {
 		for _, f := range volume.Verdict.With(evaluate.Failed, evaluate.Warned) {
 			switch {
 			case f.ID() == leading.ID():
+			case f.AboutReplacement() && valueOf(r.Answer, "Replace") != "":
+				if line := valueOf(r.Answer, "Replace"); strings.HasPrefix(line, page.Passed.Mark()) {
+					t.Errorf("%s is a problem, but the replacement is %q", f.ID(), line)
+				}
 			case f.IsThreshold():
 				checkContains(t, textOf(r.Answer), f.Check().Title, f.Scope)
 			default:
@@ -116,7 +120,13 @@ func TestFixLeavesOutOtherObjectives(t *testing.T) {
 		}
 		return valueOf(checkreport.Of(run.Whole()).Answer, label)
 	}
-	checkContains(t, fixOf(twoWarningsPath, "Also", "crash_recovery<10m"), fixOf(twoWarningsPath, "Fix"))
+	if fix := fixOf(twoWarningsPath, "Fix"); !strings.Contains(fix, "fsync p99") || ratesInFix.MatchString(fix) {
+		t.Errorf("the fix for slow fsyncs has the rates for a fast restart: %s", fix)
+	}
+	if fix := fixOf(twoWarningsPath, "Fix", "crash_recovery<10m"); strings.Contains(fix, "fsync p99") || !ratesInFix.MatchString(fix) {
+		t.Errorf("the fix for the user's objective is %q, want only its rates", fix)
+	}
+	checkContains(t, fixOf(twoWarningsPath, "Or", "crash_recovery<10m"), "fsync p99")
 	const regression = "../../docs/samples/regression.json.zst"
 	if also := fixOf(regression, "Also", "fsync.p99<0.1ms"); !strings.Contains(also, "regressed") || strings.Contains(also, "median fsync") {
 		t.Errorf("the fix for a regression has the user's objective: %s", also)

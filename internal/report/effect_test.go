@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -115,6 +116,9 @@ func checkVerdict(t *testing.T, r report.Report) {
 	}
 }
 
+// causeInParts matches the lines Load and Replace if they state a lack of memory, or warn of the time of a replacement.
+var causeInParts = regexp.MustCompile(`, and has |! takes `)
+
 // checkMarks asserts that the headline of a check and its worst marked row are those of its verdict, and that any
 // verdict but a pass comes with a cause and a fix.
 func checkMarks(t *testing.T, r report.Report) {
@@ -127,7 +131,11 @@ func checkMarks(t *testing.T, r report.Report) {
 		return
 	}
 	for _, name := range []string{"Cause", "Fix"} {
-		if got := valueOf(r.Answer, name); (got == "") != (verdict == results.Pass) {
+		got := valueOf(r.Answer, name)
+		if name == "Cause" && causeInParts.MatchString(valueOf(r.Answer, "Load")+valueOf(r.Answer, "Replace")) {
+			continue
+		}
+		if (got == "") != (verdict == results.Pass) {
 			t.Errorf("the %s of a %s is %q", name, verdict, got)
 		}
 	}

@@ -528,11 +528,7 @@ func TestPrometheusMetricsAreDocumented(t *testing.T) {
 		}
 	}
 	check := sampleFile(t, "check").Check
-	whatIf, err := planreport.OfWhatIf(check, capacity.Request{Workload: check.Volumes[0].Workload}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range whatIf.Metrics.Samples {
+	for _, s := range predictionFor(t, check, 1, results.Growth{}).Metrics.Samples {
 		written[s.Gauge.Name] = true
 	}
 	if diff := cmp.Diff(documented, written); diff != "" {

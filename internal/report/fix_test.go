@@ -112,7 +112,8 @@ func randomRun(t *testing.T, run *results.Run, random *rand.Rand) (_ *results.Ru
 }
 
 var (
-	ratesInFix  = regexp.MustCompile(`(?:with|requires) ([\d,.]+) IOPS(?:,| and) ([\d,.]+) MB/s`)
+	// ratesInFix matches the IOPS, the throughput, or both.
+	ratesInFix  = regexp.MustCompile(`(?:with|requires) (?:[\d,.]+ IOPS(?:,| and) )?[\d,.]+ (?:IOPS|MB/s)`)
 	fsyncsInFix = regexp.MustCompile(`(median fsync|an fsync p50|an fsync p99) under ([\d,.]+) (µs|ms|s)`)
 )
 
@@ -124,16 +125,20 @@ func volumeOfFix(t *testing.T, run *results.Run, fix string) (_ *results.Run, fa
 		run = new(*run)
 		run.Volume.Device.ThrottlesWriteback = true
 	}
-	if figures := ratesInFix.FindStringSubmatch(fix); figures != nil {
-		throughput := 1e6 * parseNumber(t, figures[2])
+	rates := map[metrics.Metric]float64{}
+	if figure := iopsInFix.FindStringSubmatch(ratesInFix.FindString(fix)); figure != nil {
+		rates[metrics.WriteIOPS] = parseNumber(t, figure[1])
+	}
+	if figure := throughputInFix.FindStringSubmatch(ratesInFix.FindString(fix)); figure != nil {
 		const ofOneStream = 0.6 // the least that was measured on volumes with just enough IOPS
-		for metric, rate := range map[metrics.Metric]float64{
-			metrics.WriteIOPS: parseNumber(t, figures[1]), metrics.WriteThroughput: throughput,
-			metrics.ReadThroughput: throughput, metrics.BlockLoad: ofOneStream * throughput,
-		} {
-			fallsShort = fallsShort || metric != metrics.BlockLoad && evaluate.SustainedCapacityOf(run, metric).Value < rate
-			run = withMeasurements(run, metric, func(m *measure.Measurement) { m.Value = new(rate) })
-		}
+		throughput := 1e6 * parseNumber(t, figure[1])
+		rates[metrics.WriteThroughput] = throughput
+		rates[metrics.ReadThroughput] = throughput
+		rates[metrics.BlockLoad] = ofOneStream * throughput
+	}
+	for metric, rate := range rates {
+		fallsShort = fallsShort || metric != metrics.BlockLoad && evaluate.SustainedCapacityOf(run, metric).Value < rate
+		run = withMeasurements(run, metric, func(m *measure.Measurement) { m.Value = new(rate) })
 	}
 	for _, figure := range fsyncsInFix.FindAllStringSubmatch(fix, -1) {
 		quantile := 0.5
@@ -157,6 +162,24 @@ func followsFromVolume(m metrics.Metric) bool {
 	}, m)
 }
 
+// lacksRates reports whether the fix for a problem of v would still ask for IOPS or throughput on the volume of run.
+func lacksRates(run *results.Run, v evaluate.Verdict, f evaluate.Finding) bool {
+	fix, whole := capacity.FixesFor(run, v)
+	if !slices.ContainsFunc(fix.Removes, func(other evaluate.Finding) bool { return other.Threshold == f.Threshold }) {
+		fix = whole
+	}
+	return fix.Volume.IOPS+fix.Volume.Throughput > 0
+}
+
+// modeledStart returns the seconds of a clean start or of one after a crash, at the rates of the volume of run.
+func modeledStart(run *results.Run, m metrics.Metric) float64 {
+	restart := capacity.RestartOn(run.Workload, evaluate.SpeedOf(run).IOPS, evaluate.SustainedCapacityOf(run, metrics.ReadThroughput).Value)
+	if m == metrics.Startup {
+		return restart.Startup
+	}
+	return restart.CrashRecovery
+}
+
 // checkFix asserts that the tested volume does not meet the fix for f, and that a volume which does is rid of f. It
 // reports whether the fix asks for another volume.
 func checkFix(t *testing.T, r checkreport.Builder, f evaluate.Finding) (asksForVolume bool) {
@@ -175,9 +198,7 @@ func checkFix(t *testing.T, r checkreport.Builder, f evaluate.Finding) (asksForV
 		}
 	case f.Threshold.Custom && (strings.Contains(fix, "for a start") || strings.Contains(fix, "failureThreshold")):
 		fail("waiting longer does not meet the user's threshold")
-	case asksForVolume && strings.Contains(fix, "with lower read latency or more"):
 	case asksForVolume:
-		together := checkreport.FixedTogether(r.Run, f, r.Verdict.Problems())
 		improved, fallsShort := volumeOfFix(t, r.Run, fix)
 		stillHas := func(other evaluate.Finding) bool {
 			return other.IsThreshold() && *other.Threshold == *f.Threshold && other.IsFault()
@@ -188,9 +209,13 @@ func checkFix(t *testing.T, r checkreport.Builder, f evaluate.Finding) (asksForV
 			fail("the volume already meets the fix")
 		case followsFromVolume(f.Metric()) && slices.ContainsFunc(evaluate.Run(improved).Findings, stillHas):
 			fail("a volume that meets the fix still has the problem")
+		case f.Metric() == metrics.Startup || f.Metric() == metrics.CrashRecovery:
+			if seconds := modeledStart(improved, f.Metric()); !f.Threshold.Passes(seconds) {
+				fail(fmt.Sprintf("a start takes %.3g s on a volume that meets the fix", seconds))
+			}
 		case !followsFromVolume(f.Metric()) && f.Threshold.Custom:
 			fail("the sizing model does not cover the user's threshold")
-		case !followsFromVolume(f.Metric()) && ratesInFix.MatchString(fix) && !capacity.FixFor(improved, together...).HasRates:
+		case !followsFromVolume(f.Metric()) && ratesInFix.MatchString(fix) && lacksRates(improved, r.Verdict, f):
 			fail("a volume that meets the fix lacks the required rates")
 		}
 	}
@@ -210,7 +235,7 @@ func TestFixIsTrue(t *testing.T) {
 			var volumes int
 			for range runsPerRecording {
 				run, name := randomRun(t, sharedFile(t, path).Check.Volumes[0], random)
-				r := checkreport.Builder{Run: run, Verdict: evaluate.Run(run)}
+				r := checkreport.Describer(run, evaluate.Run(run))
 				t.Run(name, func(t *testing.T) {
 					for _, f := range r.Verdict.Problems() {
 						if f.IsThreshold() && f.IsFault() && checkFix(t, r, f) {

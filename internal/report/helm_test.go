@@ -23,7 +23,8 @@ func TestHelmValuesHavePlainKeysAndNoDefaults(t *testing.T) {
 		{90, 70, "{container: {" + memory + "}, podTemplate: {terminationGracePeriodSeconds: 70}}"},
 	} {
 		pod := capacity.PodSettings{
-			FailureThreshold: tt.failureThreshold, GracePeriod: tt.gracePeriod, MemoryLimit: 1 << 30, GoMemLimit: 768 << 20,
+			FailureThreshold: tt.failureThreshold, GracePeriod: tt.gracePeriod,
+			MemorySettings: capacity.MemorySettings{MemoryLimit: 1 << 30, GoMemLimit: 768 << 20},
 		}
 		code := checkreport.RecoveryPart(&capacity.Recovery{Pod: pod}, "this volume").Code
 		var got, want any

@@ -257,9 +257,9 @@ func TestProductOfTheFixHasItsFigures(t *testing.T) {
 		t.Errorf("the run is on no cloud, but its Fix names a product: %s", fix)
 	}
 	run.Volumes[0].Host.Platform = system.EC2
-	fix := capacity.FixFor(run.Volumes[0], evaluate.OfCheck(run).Verdict.Problems()[0])
-	checkContains(t, valueOf(checkreport.Of(run).Answer, "Fix"), prose.DescribeRates(fix.Required.Amounts()), prose.VolumeName(*fix.Volume))
-	if v, required := fix.Volume, fix.Required.Amounts(); v.IOPS < required.IOPS || v.Throughput < required.Throughput {
+	fix, _ := capacity.FixesFor(run.Volumes[0], evaluate.OfCheck(run).Verdict)
+	checkContains(t, valueOf(checkreport.Of(run).Answer, "Fix"), prose.FormatCount(fix.Volume.IOPS)+" IOPS", prose.VolumeName(*fix.Product))
+	if v, required := fix.Product, fix.Volume; v.IOPS < required.IOPS || v.Throughput < required.Throughput {
 		t.Errorf("%s has %v IOPS and %v B/s, want %s", v.Title, v.IOPS, v.Throughput, prose.DescribeRates(required))
 	}
 }
@@ -291,7 +291,7 @@ func TestSyncFixKeepsSyncAlways(t *testing.T) {
 		run := shortRun(t, 3000, 125e6)
 		run.Workload.Server.SyncInterval = interval
 		threshold := runtest.Threshold(t, "write_full_state_sync.max < 4s", profiles.LevelFail)
-		_, fix := checkreport.UsualFix(run, evaluate.Finding{Threshold: &threshold}, nil)
+		fix := checkreport.Describe(run, evaluate.Finding{Threshold: &threshold, Outcome: evaluate.Failed, Value: new(5.0)}).Fix
 		if strings.Contains(fix, "sync_interval") != want {
 			t.Errorf("sync_interval %v: %q", interval, fix)
 		}

@@ -68,6 +68,7 @@ func TestAnswersOnAGivenVolume(t *testing.T) {
 	smallSemaphore := func(w *workload.Workload) { w.Server.Semaphore = 16 }
 	limited := func(w *workload.Workload) { w.Server.MaxFileStore = 4 << 40 }
 	limitedAccount := func(w *workload.Workload) { w.Accounts = []workload.Account{{Name: "APP", MaxFile: 12 << 40}} }
+	// Each server stores terabytes, so a start after a crash takes hours, which is a warning on any volume.
 	var all strings.Builder
 	for _, tt := range []struct {
 		name     string
@@ -76,21 +77,21 @@ func TestAnswersOnAGivenVolume(t *testing.T) {
 		want     results.Status
 		resource capacity.Resource
 	}{
-		{"large enough", givenVolume(t, "gp2", 11<<40), unchanged, results.Pass, capacity.Space},
-		{"only a size", capacity.GivenVolume{Size: 11 << 40}, unchanged, results.Pass, capacity.Space},
+		{"large enough", givenVolume(t, "gp2", 11<<40), unchanged, results.Warn, capacity.Space},
+		{"only a size", capacity.GivenVolume{Size: 11 << 40}, unchanged, results.Warn, capacity.Space},
 		{"too small later", givenVolume(t, "gp3-provisioned", 6<<40), unchanged, results.Warn, capacity.Space},
 		{"too slow today", givenVolume(t, "gp3", 11<<40), unchanged, results.Fail, capacity.IOPS},
 		{"max_file_store", givenVolume(t, "gp2", 11<<40), limited, results.Warn, capacity.StorageLimit},
 		{"max_file", givenVolume(t, "gp2", 11<<40), limitedAccount, results.Warn, capacity.StorageLimit},
-		{"unknown size", capacity.GivenVolume{Size: 11 << 40}, unbounded, results.Incomplete, capacity.Space},
-		{"unknown latency", givenVolume(t, "premium-ssd-v2-provisioned", 11<<40), smallSemaphore, results.Incomplete, capacity.Space},
+		{"unknown size", capacity.GivenVolume{Size: 11 << 40}, unbounded, results.Warn, capacity.Space},
+		{"unknown latency", givenVolume(t, "premium-ssd-v2-provisioned", 11<<40), smallSemaphore, results.Inconclusive, capacity.Space},
 	} {
 		r := clusterRequirements(t, growthOfAYear, tt.volume, tt.change)
 		if got := r.Status; got != tt.want || r.Forecast.RunsOut.Resource != tt.resource {
 			t.Errorf("%s: %v, and runs out %+v; want %v and %s", tt.name, got, r.Forecast.RunsOut, tt.want, tt.resource)
 		}
-		answer := r.Report().Answer[0]
-		fmt.Fprintf(&all, "-- %s --\n%s %s\n", tt.name, answer.Name, answer.Value)
+		answer := r.Report().Answer
+		fmt.Fprintf(&all, "-- %s --\n%s %s\n%s\n", tt.name, answer[0].Name, answer[0].Value, valueOf(answer, "Growth"))
 	}
 	compareGolden(t, "answers-given-volume.txt", all.String())
 }
@@ -108,7 +109,7 @@ func TestStreamsOfUnknownSizeHaveNoReplacementTime(t *testing.T) {
 	if got := r.Recovery.Replacement; got.SizeKnown {
 		t.Errorf("a replacement is %+v, want one of unknown size", got)
 	}
-	checkContains(t, checkreport.SummarizeRecovery(&r.Recovery, 0), "If the streams are large")
+	checkContains(t, valueOf(r.Report().Answer, "Replace"), "for big streams")
 }
 
 func TestRemovalIsNamedIfItTakesMore(t *testing.T) {
@@ -145,15 +146,15 @@ func TestRequirementsFitAScreen(t *testing.T) {
 		change func(*workload.Workload)
 		want   []string
 	}{
-		{"constant", results.Growth{}, none, unchanged, []string{"up to 20 streams", "After a crash", "worst placement"}},
-		{"growing", growthOfAYear, none, unchanged, []string{"each server, today", "in month 13", "with one server removed"}},
-		{"a limit", growthOfAYear, none, limited, []string{"RUNS OUT", "Raise max_file_store from 4,096 GiB"}},
+		{"constant", results.Growth{}, none, unchanged, []string{"up to 20 streams", "after a crash", "Usable", "Required", "worst placement"}},
+		{"growing", growthOfAYear, none, unchanged, []string{"each server, today", "FAIL from month 13", "with one server removed"}},
+		{"a limit", growthOfAYear, none, limited, []string{"WARN from month 5", "aise max_file_store to at least 7408GiB"}},
 		{"an unknown size", growthOfAYear, none, unbounded, []string{"streams of unknown size", "the size of events"}},
 		{"an old server", growthOfAYear, none, oldServer, []string{"defaults of 2.11.4", "median fsync"}},
-		{"many groups", growthOfAYear, none, manyGroups, []string{"REQUIRED"}},
-		{"a volume", growthOfAYear, givenVolume(t, "gp2", 11<<40), unchanged, []string{"SUFFICES", "11,264 GiB"}},
-		{"a volume and a limit", growthOfAYear, givenVolume(t, "gp3", 6<<40), limited, []string{"out of IOPS", "Raise max_file_store"}},
-		{"a volume and an unknown size", growthOfAYear, givenVolume(t, "gp2", 11<<40), unbounded, []string{"INCOMPLETE"}},
+		{"many groups", growthOfAYear, none, manyGroups, []string{"Required"}},
+		{"a volume", growthOfAYear, givenVolume(t, "gp2", 11<<40), unchanged, []string{"you can use this gp2 volume", "11,264"}},
+		{"a volume and a limit", growthOfAYear, givenVolume(t, "gp3", 6<<40), limited, []string{"too few IOPS", "aise max_file_store"}},
+		{"a volume and an unknown size", growthOfAYear, givenVolume(t, "gp2", 11<<40), unbounded, []string{"streams of unknown size are not counted"}},
 	} {
 		r := clusterRequirements(t, tt.growth, tt.volume, tt.change).Report()
 		checkFitsScreen(t, tt.name, r, tt.want...)

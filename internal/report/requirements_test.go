@@ -6,8 +6,10 @@ import (
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
 	"storebench/internal/report/page"
 	"storebench/internal/report/planreport"
+	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 )
 
@@ -26,6 +28,20 @@ func requirementsOf(t *testing.T, change func(*workload.Workload)) planreport.Re
 		t.Fatal(err)
 	}
 	return r
+}
+
+// predictionFor returns the report of plan for a saved check, at a multiple of its rate.
+func predictionFor(t *testing.T, check *results.Check, factor float64, growth results.Growth) report.Report {
+	t.Helper()
+	saved := capacity.SavedCheck(check)
+	run := saved.Run()
+	r, err := planreport.NewRequirements(capacity.Request{
+		Saved: saved, Workload: run.Workload.At(workload.Scenario{Rate: factor}), Thresholds: run.Thresholds, Growth: growth,
+	}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.Report()
 }
 
 func defaultRequirements(t *testing.T) planreport.Requirements {
@@ -58,7 +74,7 @@ func TestRequirementsReport(t *testing.T) {
 func TestRequirementsThatMayBeTooLowHaveNoVerdict(t *testing.T) {
 	r := requirementsOf(t, func(w *workload.Workload) { w.Streams[0].NotCovered = []string{"stream mirror"} }).Report()
 	checkTerminal(t, r)
-	checkContains(t, valueOf(r.Brief, "INCOMPLETE"), "stream mirror")
+	checkContains(t, outputWith(t, r, "text", quiet), "INCONCLUSIVE", "stream mirror")
 	if got := r.Effect(page.Options{}); got != page.NoVerdict {
 		t.Errorf("the effect is %d, want %d", got, page.NoVerdict)
 	}

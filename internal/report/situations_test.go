@@ -220,7 +220,7 @@ func TestSlowVolumeGetsAFixBesideTheMemory(t *testing.T) {
 		run.Workload.Server.Memory = 64 << 20
 		run.Workload.Server.MemoryAssumed = false
 	}
-	if answer := textOf(checkreport.Of(check).Answer); strings.Count(answer, "se a volume with") != 1 || strings.Count(answer, "GOMEMLIMIT=") != 1 {
+	if answer := valueOf(checkreport.Of(check).Answer, "Fix"); strings.Count(answer, "se a volume with") != 1 || strings.Count(answer, "GOMEMLIMIT=") != 1 {
 		t.Errorf("want one fix for the volume and one for the memory:\n%s", answer)
 	}
 }

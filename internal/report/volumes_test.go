@@ -58,15 +58,17 @@ func TestAnswerOnSeveralVolumes(t *testing.T) {
 // A backend with what the Fix asks for has no problem.
 func TestFixOfSharedLimitSuffices(t *testing.T) {
 	run := poolRun(t)
-	worst := evaluate.OfCheck(run).Run
-	short := capacity.SharedShortages(worst, evaluate.Run(worst).Problems()[0], evaluate.CombinedCapacities(run))
-	if len(short) != 1 || short[0].Metric != metrics.IOPSUtilization {
-		t.Fatalf("the shortages are %+v", short)
-	}
-	checkContains(t, output(t, checkreport.Of(run), "brief"), "Give the backend "+prose.FormatCount(short[0].Required)+" IOPS")
-	fixed := runtest.Pool(t, runtest.Rates{IOPS: short[0].Required, Throughput: poolRates.Throughput})
-	if got := evaluate.OfCheck(fixed).Verdict.Status; got != results.Pass {
-		t.Errorf("with %.0f IOPS, the verdict is %s", short[0].Required, got)
+	worst := evaluate.OfCheck(run)
+	least, whole := capacity.FixesFor(worst.Run, worst.Verdict)
+	for want, backend := range map[results.Status]capacity.Amounts{results.Warn: least.Backend, results.Pass: whole.Backend} {
+		if backend.IOPS == 0 || backend.Throughput > 0 {
+			t.Fatalf("for a %s, the backend needs %+v, want only IOPS", want, backend)
+		}
+		checkContains(t, output(t, checkreport.Of(run), "brief"), "ive the backend "+prose.FormatCount(backend.IOPS)+" IOPS")
+		fixed := runtest.Pool(t, runtest.Rates{IOPS: backend.IOPS, Throughput: poolRates.Throughput})
+		if got := evaluate.OfCheck(fixed).Verdict.Status; got > want {
+			t.Errorf("with %.0f IOPS, the verdict is %s, want %s", backend.IOPS, got, want)
+		}
 	}
 }
 

@@ -71,6 +71,7 @@ func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 			p.alsoBesideTables = append(p.alsoBesideTables, text)
 		case !o.IsThreshold():
 			p.alsoBesideTables = append(p.alsoBesideTables, text)
+		case o.IsFault() && o.AboutReplacement() && testedReplacement(o.volume.Run): // the line Replace has it
 		case o.IsFault():
 			exceeded = append(exceeded, nameProblem(same, volumes))
 		default:

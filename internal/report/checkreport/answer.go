@@ -7,29 +7,52 @@ import (
 	"slices"
 	"strings"
 
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/report"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
-	"storebench/internal/text/units"
 )
 
-// answerLines returns the answer that leads with a problem, and the lines that follow its headline in a brief report.
+// answerLines returns the answer that leads with a problem, and the lines that follow its headline in a brief report. Both lack
+// the caveats.
 func (r Builder) answerLines(worst Problem) (answer, brief page.Lines) {
 	answer.Add(prose.StatusLabel(r.Verdict.Status), r.decision(worst))
-	parts := r.twoParts()
-	expectation := r.describeExpectation()
 	leading := r.LeadingFinding()
-	if expectation != "" && !leading.AboutColdStart() { // it has the impact on running clients, with figures
+	keepsPromise := r.Verdict.Status == results.Warn && r.describePromise() != "" && !r.ignoresSlowReplacement()
+	if keepsPromise && !leading.AboutColdStart() { // the impact is that of a failure
 		worst.Impact = ""
 	}
-	answer = slices.Concat(answer, parts, worst.Lines())
-	answer.Add("Expect", expectation)
+	if r.hasTwoParts() {
+		answer.Add("Load", marked(r.loadStatus(), r.describeLoad()))
+		answer.Add("Replace", marked(r.whole.StatusOf(evaluate.Finding.AboutReplacement), r.describeReplacementCost()))
+		if partsExplain(leading) {
+			worst.Cause = ""
+		}
+	}
+	answer = append(answer, worst.Lines()...)
 
 	brief = worst.BriefOthers()
+	if r.lacksEvidence() { // the headline does not say what is missing
+		brief.Add("Cause", worst.Cause)
+	}
 	brief.Add("Fix", worst.Fix)
-	return append(answer, r.Caveats()...), append(brief, r.Caveats()...)
+	return answer, brief
+}
+
+// partsExplain reports whether the lines Load and Replace have the figures of the cause of a problem.
+func partsExplain(f evaluate.Finding) bool {
+	if f.Rule == evaluate.RuleMemory {
+		return f.Reason != evaluate.LowGoMemLimit && f.Reason != evaluate.UnknownTopSpeed
+	}
+	return f.Metric() == metrics.ReplacementTime && f.IsFault() && !f.Threshold.Custom
+}
+
+func marked(status results.Status, text string) string {
+	return report.OutcomeOfStatus(status).Mark() + " " + text
 }
 
 // decision returns the headline of the answer. A warning allows the use of what was tested, unless that may lose data.
@@ -45,58 +68,77 @@ func (r Builder) decision(worst Problem) string {
 	return worst.Headline()
 }
 
-// loadStatus returns the verdict apart from the replacement of a server.
+// loadStatus returns the verdict on running servers, which leaves out restarts, replacements and the history.
 func (r Builder) loadStatus() results.Status {
-	status := r.whole.StatusOf(func(f evaluate.Finding) bool { return !f.AboutReplacement() && f.Rule != evaluate.RuleRegression })
+	status := r.whole.StatusOf(func(f evaluate.Finding) bool {
+		return !f.AboutReplacement() && !f.AboutColdStart() && f.Rule != evaluate.RuleRegression
+	})
 	if r.Verdict.Missing.Any() {
 		return max(status, results.Incomplete)
 	}
 	return status
 }
 
-// twoParts returns a line on the load and one on a replacement, each with its own verdict. It returns nothing if no stream
-// is replicated, or if the run has not measured enough to judge a replacement.
-func (r Builder) twoParts() (lines page.Lines) {
-	if r.recovery == nil || r.recovery.Replacement == nil || !testedReplacement(r.Run) {
-		return nil
-	}
-	var load []string
+// hasTwoParts reports whether the run has measured enough to judge a replacement beside the load.
+func (r Builder) hasTwoParts() bool {
+	return r.recovery != nil && r.recovery.Replacement != nil && testedReplacement(r.Run) && !r.InterruptedWithoutFault()
+}
+
+// describeLoad returns what the steady load takes of the volumes and of the memory.
+func (r Builder) describeLoad() string {
+	var used []string
 	for _, s := range r.Situations.Rows {
 		if s.Kind.IsSteady() && s.Used() > 0 {
-			load = append(load, prose.FormatUtilization(s.Used())+" of the "+limitWords[s.Kind.Utilization()].name)
+			used = append(used, prose.FormatUtilization(s.Used())+" of the "+limitWords[s.Kind.Utilization()].name)
 		}
 	}
-	memory := r.recovery.Memory
-	steady := prose.FormatBytes(int64(memory.Steady.WithGoMemLimit)) + " of memory"
-	lacksGoMemLimit := func(f evaluate.Finding) bool { return f.Reason == evaluate.LacksGoMemLimit && !f.AboutReplacement() }
-	if slices.ContainsFunc(r.Verdict.Findings, lacksGoMemLimit) {
-		steady = prose.FormatBytes(int64(memory.Steady.WithoutGoMemLimit)) + " without GOMEMLIMIT"
-	}
-	load = append(load, steady)
-	lines.Add("Load", prose.StatusLabel(r.loadStatus())+": "+strings.Join(load, ", "))
+	underLoad := func(f evaluate.Finding) bool { return !f.AboutReplacement() }
+	return strings.Join(prose.Unique([]string{page.JoinNames(used), r.describeMemoryNeed(r.recovery.Memory.Steady, underLoad)}), "; ")
+}
 
-	var costs []string
-	replacement := r.recovery.Replacement
+// describeReplacementCost returns the time of a replacement, the wait of the clients, and the memory of the new server.
+func (r Builder) describeReplacementCost() string {
+	replacement := *r.recovery.Replacement
+	wait := describeWait(replacement)
+	for _, s := range r.Situations.Rows {
+		if f := s.Finding; s.Kind == capacity.Replacement && f != nil && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value {
+			wait = "acks may wait " + prose.FormatTime(*f.Value) + " to " + prose.FormatTime(f.Bound) + " s"
+		}
+	}
+	memory := r.describeMemoryNeed(r.recovery.Memory.Catchup, evaluate.Finding.AboutReplacement)
+	var duration string
 	switch {
 	case replacement.Never:
-		costs = append(costs, "never ends")
+		duration = "never ends"
 	case replacement.SizeKnown:
-		costs = append(costs, "takes "+units.FormatEstimate(replacement.Seconds))
+		duration = "takes " + prose.FormatWholeSeconds(max(1, replacement.Seconds))
+	default:
+		memory = strings.Replace(memory, " of memory", " of memory for big streams", 1)
 	}
-	costs = append(costs, describeWait(*replacement), prose.FormatBytes(int64(memory.Catchup.WithGoMemLimit))+" of memory")
-	if !replacement.SizeKnown {
-		costs[len(costs)-1] += " for big streams"
+	return strings.Join(prose.Unique([]string{duration, wait, memory}), "; ")
+}
+
+// describeMemoryNeed returns what a server needs in one part of the answer, and its limit if that is a problem of this part.
+func (r Builder) describeMemoryNeed(need workload.MemoryLimits, isOfPart func(evaluate.Finding) bool) string {
+	for _, f := range r.Verdict.Problems() {
+		if f.Rule != evaluate.RuleMemory || !isOfPart(f) || f.Reason == evaluate.LowGoMemLimit {
+			continue
+		}
+		needs, has := FormatProblem(f)
+		if f.Reason == evaluate.LacksGoMemLimit {
+			return "a server needs " + needs + " of memory without GOMEMLIMIT, and has " + has
+		}
+		return "a server needs " + needs + " of memory, and has " + has
 	}
-	lines.Add("Replace", prose.StatusLabel(r.whole.StatusOf(evaluate.Finding.AboutReplacement))+": "+strings.Join(prose.Unique(costs), ", "))
-	return lines
+	return prose.FormatBytes(int64(need.WithGoMemLimit)) + " of memory"
 }
 
 // Prediction is the answer of a check, for a load that has not run.
 type Prediction struct {
 	Problem Problem
-	// Answer starts with the verdict. Brief follows that in a brief report.
-	Answer, Brief page.Lines
-	Checks        []page.Check
+	// Answer starts with the verdict. Brief follows that in a brief report. Both end with Caveats, which they do not include.
+	Answer, Brief, Caveats page.Lines
+	Checks                 []page.Check
 	// Situations explains the verdict, and AllChecks has every threshold.
 	Situations, AllChecks page.Part
 }
@@ -110,13 +152,10 @@ func OfPrediction(predicted capacity.Predicted) (p Prediction) {
 		p = Prediction{Problem: volumes.Answer(), Checks: volumes.checks(), Situations: r.SituationsPart(volumes.problemRows())}
 	} else {
 		r = BuilderOf(predicted.Run, predicted.Verdict)
-		var problems []ProblemRow
-		for _, f := range r.ProblemFindings() {
-			problems = append(problems, ProblemRow{Finding: f})
-		}
-		p = Prediction{Problem: r.WorstProblem(), Checks: r.checks(), Situations: r.SituationsPart(problems)}
+		p = Prediction{Problem: r.WorstProblem(), Checks: r.checks(), Situations: r.SituationsPart(r.ProblemRows())}
 	}
 	p.AllChecks = r.allChecksPart()
+	p.Caveats = r.Caveats()
 	p.Answer, p.Brief = r.answerLines(p.Problem)
 	p.Answer[0].Value = "Prediction: " + prose.Uncapitalize(p.Answer[0].Value)
 	return p

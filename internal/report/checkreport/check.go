@@ -31,7 +31,7 @@ type Builder struct {
 	// whole is Verdict with the problems of any other volumes.
 	whole evaluate.Verdict
 	// These take many evaluations, so each is computed once, and only if a report needs it.
-	fixes    func() fixes
+	fixes    func() (least, whole capacity.Fix)
 	headroom func() *capacity.Headroom
 }
 
@@ -91,8 +91,8 @@ func (r Builder) pageWith(worst Problem) page.Page {
 		Command:    r.Run.Whole().Recording().Command,
 		Ticket:     true,
 		Status:     r.Verdict.Status.String(),
-		Answer:     answer,
-		Brief:      brief,
+		Answer:     append(answer, r.Caveats()...),
+		Brief:      append(brief, r.Caveats()...),
 		More:       "For all checks and what was not tested, add -v.",
 		Checks:     r.checks(),
 		Properties: r.properties(),
@@ -130,6 +130,9 @@ func (r Builder) headlineProblem() Problem {
 	case r.lacksEvidence():
 		missing := DescribeMissing(r.Verdict.Missing, r.Run.Workload)
 		missing.Claim = Stating("nothing failed, but the run lacks the evidence to qualify " + testedIn(r.Run).Name)
+		if r.Run.Prediction != nil && r.Run.Prediction.Tested == nil {
+			missing.Claim = Stating("nothing fails, but the model does not cover all of the workload")
+		}
 		return missing
 	case len(r.Verdict.Problems()) > 0:
 		return r.Describe(r.LeadingFinding())
@@ -229,25 +232,13 @@ func (r Builder) describePromise() string {
 	return text + "."
 }
 
-// describeExpectation is the short form of describePromise for the answer of a WARN. It returns "" for any other.
-func (r Builder) describeExpectation() string {
-	if r.Verdict.Status != results.Warn || r.describePromise() == "" || r.ignoresSlowReplacement() {
-		return ""
-	}
-	promise := results.WarnPromise
-	items := []string{"No lost publishes", fmt.Sprintf("acks within %g s", promise.Ack.Seconds())}
-	if r.Run.Workload.Replicated() {
-		items = append(items, fmt.Sprintf("failovers within %g s", promise.ConsumerFailover.Seconds()))
-	}
-	return prose.Sentences(page.JoinNames(items))
-}
-
 // SummaryParts returns the parts that every reader sees.
 func (r Builder) SummaryParts() []page.Part {
+	hasLatencyRow := func(row ProblemRow) bool { return row.Metric().Is(metrics.Operation) }
 	return slices.Concat(
 		r.gateParts(),
 		report.CatchupParts(&r.Run.Recording),
-		[]page.Part{r.LatencyPart(), r.serversPart(), r.SituationsPart(r.problemsWithoutLatencyRow())},
+		[]page.Part{r.LatencyPart(), r.serversPart(), r.SituationsPart(slices.DeleteFunc(r.ProblemRows(), hasLatencyRow))},
 		[]page.Part{page.BulletList(NotesTitle, r.MainNotes()...), {Charts: r.MainCharts()}})
 }
 

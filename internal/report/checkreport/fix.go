@@ -17,15 +17,9 @@ import (
 	"storebench/internal/text/units"
 )
 
-// fixes are the results of capacity.FixesFor.
-type fixes struct{ least, whole capacity.Fix }
-
-// lazyFixes returns a function that finds the fixes of a verdict once. Each takes several evaluations.
-func lazyFixes(run *results.Run, v evaluate.Verdict) func() fixes {
-	return sync.OnceValue(func() fixes {
-		least, whole := capacity.FixesFor(run, v)
-		return fixes{least, whole}
-	})
+// lazyFixes returns a function that calls capacity.FixesFor once, because that takes several evaluations.
+func lazyFixes(run *results.Run, v evaluate.Verdict) func() (least, whole capacity.Fix) {
+	return sync.OnceValues(func() (least, whole capacity.Fix) { return capacity.FixesFor(run, v) })
 }
 
 // fixFor returns the smaller of the fixes that removes f, or an empty one. A slow restart has none unless it fails, because it is
@@ -34,15 +28,15 @@ func (r Builder) fixFor(f evaluate.Finding) capacity.Fix {
 	if !capacity.IsFixable(r.Run, f) {
 		return capacity.Fix{}
 	}
-	all := r.fixes()
+	least, whole := r.fixes()
 	isSame := func(other evaluate.Finding) bool { return other.ID() == f.ID() && other.Outcome == f.Outcome }
 	switch {
-	case slices.ContainsFunc(all.least.Removes, isSame):
-		return all.least
+	case slices.ContainsFunc(least.Removes, isSame):
+		return least
 	case f.AboutColdStart():
 		return capacity.Fix{}
 	}
-	return all.whole
+	return whole
 }
 
 // usualFix returns the fix for a finding whose cause has none of its own, and an alternative or "". own is the advice of its
@@ -57,7 +51,7 @@ func (r Builder) usualFix(f evaluate.Finding, own string) (fix, alternative stri
 	switch {
 	case change.IsEmpty():
 		return own, ""
-	case f.Setting() != "", f.IsThreshold() && f.IsFault() && !f.Check().NeedsFasterVolume && !f.AboutColdStart():
+	case f.Setting() != "", change.Throttle, f.IsThreshold() && f.IsFault() && !f.Check().NeedsFasterVolume && !f.AboutColdStart():
 		return describeFix(r.Run, change), ""
 	}
 	return describeFix(r.Run, change), own
@@ -68,20 +62,27 @@ func (r Builder) withFixForPass(p Problem) Problem {
 	if r.Verdict.Status == results.Pass || r.lacksEvidence() {
 		return p
 	}
-	all := r.fixes()
-	text := describeFix(r.Run, all.whole)
+	_, whole := r.fixes()
+	changes := changesOf(r.Run, whole)
 	isNew := func(f evaluate.Finding) bool { return !slices.Contains(p.Removes, f.ID()) }
+	var goal string
 	switch {
-	case text == "", prose.Sentences(prose.Capitalize(text)) == p.Remedy:
+	case len(changes) == 0, slices.Equal(changes, changesOf(r.Run, r.fixFor(r.LeadingFinding()))):
 		return p
-	case all.whole.Verdict == results.Pass:
-		p.ForPass = prose.Sentences("For a PASS, " + text)
-	case all.whole.Verdict == results.Warn && p.Removes != nil && slices.ContainsFunc(all.whole.Removes, isNew):
-		p.ForPass = prose.Sentences("For fewer warnings, " + text)
+	case whole.Verdict == results.Pass:
+		goal = "For a PASS, "
+	case whole.Verdict == results.Warn && p.Removes != nil && slices.ContainsFunc(whole.Removes, isNew):
+		goal = "For fewer warnings, "
 	default:
 		return p
 	}
-	p.Removes = append(p.Removes, idsOf(slices.DeleteFunc(slices.Clone(all.whole.Removes), evaluate.Finding.AboutColdStart))...)
+	p.ForPass = prose.Sentences(goal + strings.Join(changes, also))
+	p.forPassAfterFix = p.ForPass
+	isInFix := func(change string) bool { return strings.Contains(prose.Uncapitalize(p.Remedy), change) }
+	if others := slices.DeleteFunc(slices.Clone(changes), isInFix); len(others) > 0 && len(others) < len(changes) {
+		p.forPassAfterFix = prose.Sentences(goal + "do the same, but " + strings.Join(others, also))
+	}
+	p.Removes = append(p.Removes, idsOf(slices.DeleteFunc(slices.Clone(whole.Removes), evaluate.Finding.AboutColdStart))...)
 	return p
 }
 
@@ -92,9 +93,16 @@ func idsOf(findings []evaluate.Finding) (ids []string) {
 	return ids
 }
 
-// describeFix returns what must change, as clauses that start with a verb. It returns "" for an empty fix.
+// also joins the changes of a fix.
+const also = ". Also "
+
+// describeFix returns what must change, or "" for an empty fix.
 func describeFix(run *results.Run, fix capacity.Fix) string {
-	var changes []string
+	return strings.Join(changesOf(run, fix), also)
+}
+
+// changesOf returns the changes of a fix, as clauses that start with a verb.
+func changesOf(run *results.Run, fix capacity.Fix) (changes []string) {
 	if fix.Throttle {
 		changes = append(changes, "turn on the device's writeback throttling (wbt_lat_usec), which makes bursts of writes much smaller")
 	}
@@ -105,7 +113,7 @@ func describeFix(run *results.Run, fix capacity.Fix) string {
 	for _, f := range fix.Settings {
 		changes = append(changes, evaluate.FixOf(run, f))
 	}
-	return strings.Join(prose.Unique(changes), ". Also ")
+	return prose.Unique(changes)
 }
 
 // describeRates returns the IOPS and the throughput of a, as far as they are set.

@@ -31,7 +31,7 @@ func (r Builder) operationRow(m metrics.Metric) report.LatencyRow {
 // LatencyPart returns a row for each operation that was measured or has a threshold.
 func (r Builder) LatencyPart() page.Part {
 	p := page.Part{
-		Title: "Latency distributions", Columns: []string{"Latency (ms)", "#p50", "#p99", "#max", "threshold"},
+		Title: latencyTitle, Columns: []string{"Latency (ms)", "#p50", "#p99", "#max", "threshold"},
 		KeepTogether: true,
 	}
 	var lost []string

@@ -125,20 +125,27 @@ func ContentAssumptions(w workload.Workload) []string {
 
 // PerGroup returns the texts that describe returns for the index of each stream group of w. Each text appears once,
 // after the names of the groups that have it. Empty ones are left out.
-func PerGroup(w workload.Workload, describe func(i int) []string) (lines []string) {
-	type note struct{ subject, text string }
-	var notes []note
+func PerGroup(w workload.Workload, describe func(i int) []string) []string {
+	var notes []scopedText
 	for i := range w.Streams {
 		for _, text := range prose.Unique(describe(i)) {
-			notes = append(notes, note{w.Scope(i), text})
+			notes = append(notes, scopedText{w.Scope(i), text})
 		}
 	}
-	for _, same := range results.GroupBy(notes, func(n note) string { return n.text }) {
-		var subjects []string
-		for _, n := range same {
-			subjects = append(subjects, n.subject)
+	return eachOnce(notes, page.JoinNames)
+}
+
+// scopedText is a text on a stream group or a volume.
+type scopedText struct{ scope, text string }
+
+// eachOnce returns each of the texts once, after the joined names of the scopes that have it.
+func eachOnce(texts []scopedText, join func(scopes []string) string) (lines []string) {
+	for _, same := range results.GroupBy(texts, func(t scopedText) string { return t.text }) {
+		var scopes []string
+		for _, t := range same {
+			scopes = append(scopes, t.scope)
 		}
-		lines = append(lines, prose.WithScope(page.JoinNames(subjects), same[0].text))
+		lines = append(lines, prose.WithScope(join(scopes), same[0].text))
 	}
 	return lines
 }

@@ -31,6 +31,8 @@ type Problem struct {
 	Remedy string `json:"-"`
 	// Removes has the IDs of the findings that the changes in Fix and ForPass remove.
 	Removes []string `json:"-"`
+	// forPassAfterFix is ForPass without the changes that Fix has too.
+	forPassAfterFix string
 	// alsoBesideTables replaces Also where tables have the figures, unless it is nil.
 	alsoBesideTables []string
 	// AlsoTitles only names those problems.
@@ -83,13 +85,13 @@ func (p Problem) Lines() (lines page.Lines) {
 	lines.Add("Cause", p.Cause)
 	lines.Add("Impact", p.Impact)
 	lines.Add("Fix", p.Fix)
-	lines.Add("Or", p.ForPass)
-	also := p.Also
+	lines.Add("Or", p.forPassAfterFix)
+	others := p.Also
 	if p.alsoBesideTables != nil {
-		also = p.alsoBesideTables
+		others = p.alsoBesideTables
 	}
 	name := "Also"
-	for _, text := range also {
+	for _, text := range others {
 		lines.Add(name, text)
 		name = ""
 	}
@@ -123,7 +125,10 @@ func (r Builder) Describe(f evaluate.Finding) Problem {
 	}
 	var alternative string
 	if p.Fix == "" {
-		p.Fix, alternative = r.usualFix(f, cmp.Or(reason.fix, evaluate.FixOf(run, f)))
+		if reason.fix == "" { // the fix of a check may need the value, which a finding with a reason can lack
+			reason.fix = evaluate.FixOf(run, f)
+		}
+		p.Fix, alternative = r.usualFix(f, reason.fix)
 		p.Removes = idsOf(r.fixFor(f).Removes)
 	}
 	p.Impact = prose.Sentences(prose.Capitalize(p.Impact))

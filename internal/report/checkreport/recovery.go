@@ -18,7 +18,7 @@ func describeWait(r workload.Replacement) string {
 	if r.Wait == 0 {
 		return ""
 	}
-	return "acks wait up to " + units.FormatElapsed(r.Wait)
+	return "acks wait up to " + prose.FormatTime(r.Wait) + " s"
 }
 
 // RecoveryPart has all of a recovery on the named volume, with the Helm values for it. r may be nil.

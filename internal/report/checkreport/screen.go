@@ -1,6 +1,7 @@
 package checkreport
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,11 +15,12 @@ const ScreenHeight = 30
 // The titles of the parts that fitScreen may leave to -v.
 const (
 	changesTitle = "Changes from the baseline"
+	latencyTitle = "Latency distributions"
 	NotesTitle   = "Notes"
 )
 
 // fitScreen shortens the text of a check with problems until it fits the screen. It first leaves out the changes that the
-// answer repeats, then the notes, and then the situations that passed.
+// answer repeats, then the notes, the situations that passed, and last the latencies.
 func fitScreen(p *page.Page) {
 	isTooLong := func() bool { return p.Status != results.Pass.String() && p.Height() > ScreenHeight }
 	find := func(title string) int {
@@ -32,17 +34,14 @@ func fitScreen(p *page.Page) {
 		p.More = "For the notes, all checks and what was not tested, add -v."
 	}
 	if i := find(SituationsTitle); i >= 0 && isTooLong() {
-		p.Parts[i].Abridged = new(withoutPassedSituations(p.Parts[i]))
+		shown := cmp.Or(p.Parts[i].Abridged, &p.Parts[i])
+		p.Parts[i].Abridged = withoutRows(*shown, func(name string, outcome page.CheckResult) bool {
+			return name != steadyLoad && (outcome == page.Passed || outcome == "")
+		})
+		p.Parts[i].Abridged.Footnote = ""
 	}
-}
-
-// withoutPassedSituations returns the rows of the table of situations that have the steady load or a problem.
-func withoutPassedSituations(all page.Part) page.Part {
-	p := page.Part{Title: all.Title, Columns: all.Columns, KeepTogether: true, Visibility: all.Visibility}
-	for i, row := range all.Rows {
-		if row[0] == steadyLoad || all.Outcomes[i] != page.Passed && all.Outcomes[i] != "" {
-			addSituationRow(&p, all.Outcomes[i], all.Bars[i], all.Remarks[i], row...)
-		}
+	if i := find(latencyTitle); i >= 0 && isTooLong() {
+		p.Parts[i].Visibility = page.Verbose
+		p.More = "For the latencies, the notes and all checks, add -v."
 	}
-	return p
 }

@@ -38,21 +38,14 @@ type ProblemRow struct {
 	where string
 }
 
-// problemsWithoutLatencyRow returns the rows of the problems that the table of latencies does not show.
-func (r Builder) problemsWithoutLatencyRow() (rows []ProblemRow) {
-	for _, f := range r.ProblemFindings() {
-		if !f.Metric().Is(metrics.Operation) {
+// ProblemRows returns the rowFindings that did not pass, the worst first.
+func (r Builder) ProblemRows() (rows []ProblemRow) {
+	for _, f := range slices.SortedStableFunc(slices.Values(r.rowFindings()), evaluate.BySeverity) {
+		if f.IsProblem() {
 			rows = append(rows, ProblemRow{Finding: f})
 		}
 	}
 	return rows
-}
-
-// ProblemFindings returns the rowFindings that did not pass, the worst first.
-func (r Builder) ProblemFindings() []evaluate.Finding {
-	problems := slices.DeleteFunc(r.rowFindings(), func(f evaluate.Finding) bool { return !f.IsProblem() })
-	slices.SortStableFunc(problems, evaluate.BySeverity)
-	return problems
 }
 
 // SituationsPart returns the table, with a row for each of the problems that is no situation.
@@ -93,7 +86,26 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 		p.Footnote = "Unlike the Fix, the needs have no margin"
 	}
 	p.Footnote = prose.Sentences(p.Footnote, r.describeRestartTimes(problems))
+	if r.hasTwoParts() {
+		p.Abridged = withoutRows(p, isInAnswer)
+	}
 	return p
+}
+
+// isInAnswer reports whether the lines Load and Replace have all that matters of a row.
+func isInAnswer(name string, outcome page.CheckResult) bool {
+	return name == SituationNames[capacity.ServerMemory] || name == SituationNames[capacity.Replacement] && outcome == page.Passed
+}
+
+// withoutRows returns a copy of a table of situations without some of its rows.
+func withoutRows(all page.Part, omit func(name string, outcome page.CheckResult) bool) *page.Part {
+	p := page.Part{Title: all.Title, Columns: all.Columns, Footnote: all.Footnote, KeepTogether: true}
+	for i, row := range all.Rows {
+		if !omit(row[0], all.Outcomes[i]) {
+			addSituationRow(&p, all.Outcomes[i], all.Bars[i], all.Remarks[i], row...)
+		}
+	}
+	return &p
 }
 
 func addSituationRow(p *page.Part, outcome page.CheckResult, used float64, remark string, cells ...string) {
@@ -136,13 +148,10 @@ func FormatSituation(s capacity.Situation) (needs, has string) {
 
 // FormatAmount formats an amount of the resource of a situation, with its unit.
 func FormatAmount(kind capacity.SituationKind, amount float64) string {
-	switch kind.Utilization() {
-	case metrics.IOPSUtilization:
-		return prose.FormatCount(amount) + " IOPS"
-	case metrics.ThroughputUtilization:
-		return prose.FormatValue(amount, units.BytesPerSecond)
+	if kind == capacity.ServerMemory {
+		return prose.FormatBytes(int64(amount))
 	}
-	return prose.FormatBytes(int64(amount))
+	return prose.FormatCapacity(kind.Utilization(), amount)
 }
 
 // FormatProblem returns the threshold and the value of a finding, if it has those.
@@ -193,7 +202,7 @@ func remarkOnMemory(s capacity.Situation) string {
 	return "with GOMEMLIMIT"
 }
 
-// describeRestartTimes returns how long a start and a replacement take, except for the times among the problems.
+// describeRestartTimes returns how long a start takes, except for the times among the problems.
 // It returns "" unless the size of the store is known.
 func (r Builder) describeRestartTimes(problems []ProblemRow) string {
 	isProblem := func(m metrics.Metric) bool {
@@ -210,8 +219,5 @@ func (r Builder) describeRestartTimes(problems []ProblemRow) string {
 	}
 	add(metrics.Startup, "%s to start", r.recovery.Start)
 	add(metrics.CrashRecovery, "%s after a crash", r.recovery.AfterCrash)
-	if replacement := r.recovery.Replacement; replacement != nil && replacement.SizeKnown {
-		add(metrics.ReplacementTime, "%s to replace", replacement.Seconds)
-	}
 	return prose.Sentences(prose.WithPrefix("A server takes ", page.JoinNames(times)))
 }

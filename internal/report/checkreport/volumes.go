@@ -98,22 +98,14 @@ func (r volumesBuilder) summaryParts() []page.Part {
 }
 
 // notes returns each note of the volumes once, after the names of those that have it unless all do.
-func (r volumesBuilder) notes(notesOf func(Builder) []string) (lines []string) {
-	type note struct{ volume, text string }
-	var notes []note
+func (r volumesBuilder) notes(notesOf func(Builder) []string) []string {
+	var notes []scopedText
 	for _, v := range r.volumes {
 		for _, text := range prose.Unique(notesOf(v)) {
-			notes = append(notes, note{v.Run.Name, text})
+			notes = append(notes, scopedText{v.Run.Name, text})
 		}
 	}
-	for _, same := range results.GroupBy(notes, func(n note) string { return n.text }) {
-		var names []string
-		for _, n := range same {
-			names = append(names, n.volume)
-		}
-		lines = append(lines, prose.WithScope(r.nameUnlessAll(names), same[0].text))
-	}
-	return lines
+	return eachOnce(notes, r.nameUnlessAll)
 }
 
 // volumesPart returns a row for each volume, which is marked with its verdict.
@@ -179,9 +171,9 @@ func (r volumesBuilder) problemsOfAll() [][]otherProblem {
 		if v.Run.Name == r.Worst.Run.Name {
 			v = r.Worst
 		}
-		for _, f := range v.ProblemFindings() {
-			if r.Worst.OutcomeOf(f) != page.Skipped && !r.lostEarly(f) {
-				problems = append(problems, otherProblem{Finding: f, volume: v})
+		for _, row := range v.ProblemRows() {
+			if r.Worst.OutcomeOf(row.Finding) != page.Skipped && !r.lostEarly(row.Finding) {
+				problems = append(problems, otherProblem{Finding: row.Finding, volume: v})
 			}
 		}
 	}

@@ -181,28 +181,20 @@ func (r volumesBuilder) sharingPart() page.Part {
 // environmentPart has each line on the volumes and their machines once, after the names of those that have it unless all do.
 func (r volumesBuilder) environmentPart() page.Part {
 	p := page.Part{Title: "Volumes, machines and settings"}
-	type volumeLine struct {
-		page.Line
-		volume string
-	}
-	var all []volumeLine
+	var names []string
+	values := map[string][]scopedText{}
 	for _, v := range r.volumes {
 		var name string // a line without one continues the previous line
 		for _, line := range v.environment() {
 			name = cmp.Or(line.Name, name)
-			all = append(all, volumeLine{page.Line{Name: name, Value: line.Value}, v.Run.Name})
+			names = append(names, name)
+			values[name] = append(values[name], scopedText{v.Run.Name, line.Value})
 		}
 	}
-	for _, ofName := range results.GroupBy(all, func(l volumeLine) string { return l.Name }) {
-		name := ofName[0].Name
-		for _, same := range results.GroupBy(ofName, func(l volumeLine) string { return l.Value }) {
-			var volumes []string
-			for _, l := range same {
-				volumes = append(volumes, l.volume)
-			}
-			p.Lines.Add(name, prose.WithScope(r.nameUnlessAll(volumes), same[0].Value))
-			name = ""
-		}
+	for _, name := range prose.Unique(names) {
+		lines := eachOnce(values[name], r.nameUnlessAll)
+		p.Lines.Add(name, lines[0])
+		p.Lines.Add("", lines[1:]...)
 	}
 	return p
 }

@@ -66,10 +66,11 @@ func (p Page) forText(o Options) Page {
 	}
 	var details, summary []Part
 	for _, part := range p.Parts {
+		visibility := part.Visibility
 		if part.Abridged != nil && o.Detail != Full {
 			part = *part.Abridged
 		}
-		switch part.Visibility {
+		switch visibility {
 		case Shown, FoldedOnPages:
 			summary = append(summary, part)
 		case Folded, Verbose:

@@ -28,15 +28,11 @@ func describeForecast(f *capacity.Forecast) string {
 	if f.Warns != nil && (f.RunsOut == nil || f.Warns.Month < f.RunsOut.Month) {
 		changes = append(changes, describeRunOut(f.Warns))
 	}
-	if f.RunsOut != nil && f.RunsOut.Month > 0 {
+	if f.RunsOut != nil {
 		changes = append(changes, describeRunOut(f.RunsOut))
 	}
 	text := "The prediction is " + strings.Join(changes, ", and ")
-	switch {
-	case changes != nil:
-	case f.RunsOut != nil:
-		return "Today's load already runs out of " + nameResource(f.RunsOut) + "."
-	default:
+	if changes == nil {
 		text = fmt.Sprintf("The prediction stays the same for more than %d years", capacity.Horizon/12)
 	}
 	if slices.Contains(f.Unknown, capacity.Space) {
@@ -47,7 +43,11 @@ func describeForecast(f *capacity.Forecast) string {
 
 // describeRunOut returns a text such as "FAIL from month 13 (free space)".
 func describeRunOut(out *capacity.RunOut) string {
-	return prose.WithDetail(fmt.Sprintf("%s from month %d", prose.StatusLabel(out.Verdict), out.Month), nameResource(out))
+	when := fmt.Sprint(" from month ", out.Month)
+	if out.Month == 0 {
+		when = " from the start"
+	}
+	return prose.WithDetail(prose.StatusLabel(out.Verdict)+when, nameResource(out))
 }
 
 func nameResource(out *capacity.RunOut) string {
@@ -64,7 +64,7 @@ func growthParts(f *capacity.Forecast, volume string) []page.Part {
 		Title: "Needs of each server, by month", Columns: []string{"#month", "#msg/s in all", "prediction", "#IOPS", "#MB/s", "#GiB"},
 		Footnote: "The rates grow, and the stored size with them, up to max_bytes and max_msgs. " +
 			"The numbers of streams and consumers stay the same.",
-		KeepTogether: true, Visibility: page.FoldedOnPages,
+		KeepTogether: true, Visibility: page.Folded,
 	}
 	needsLatency := f.ByMonth[0].FsyncLatency > 0
 	if needsLatency {

@@ -238,13 +238,9 @@ func (r planBuilder) parts() []page.Part {
 		search := []page.Part{r.syncPart(), page.BulletList("Notes on the search", r.plan.Notes...)}
 		return slices.Concat(r.SummaryParts(), growthParts(r.forecast, "volume"), search, r.DetailParts())
 	}
-	var problems []checkreport.ProblemRow
-	for _, f := range r.ProblemFindings() {
-		problems = append(problems, checkreport.ProblemRow{Finding: f})
-	}
-	situations := r.SituationsPart(problems)
+	situations := r.SituationsPart(r.ProblemRows())
 	situations.Title += " at your load"
-	situations.Columns[0] = "At your load"
+	situations.Columns[0] = "At your load" // in its abridged copy too
 	search := []page.Part{
 		{Charts: plot.ChartsOf(r.limitChart())}, r.trialsPart(), r.syncPart(),
 		situations,

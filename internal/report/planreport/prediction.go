@@ -11,6 +11,7 @@ import (
 	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
+	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
 )
 
@@ -28,11 +29,38 @@ func (r Requirements) answer() (answer, brief page.Lines) {
 			Value: fmt.Sprintf("Prediction: today's load passes, but not that of month %d.", r.Forecast.Months),
 		}
 	}
-	if len(r.Forecast.Later()) > 0 {
-		last := checkreport.OfPrediction(r.Forecast.Last).Problem
-		growth.Add("", prose.WithPrefix(fmt.Sprintf("For month %d, ", r.Forecast.Months), prose.Uncapitalize(last.Remedy)))
+	remedy := r.lastRemedy()
+	if remedy == "" || remedy == r.Remedy {
+		return append(answer, growth...), append(brief, growth...)
 	}
+	name := ""
+	if problems := r.Today.Verdict.Problems(); r.Checked == nil && len(problems) > 0 && isSolvedBySetting(checkreport.LeadingProblem(problems)) {
+		answer, brief = withoutLines(answer, "Fix"), withoutLines(brief, "Fix") // today's value would be too low later
+		name = "Fix"
+	}
+	growth.Add(name, fmt.Sprintf("For month %d, %s", r.Forecast.Months, prose.Uncapitalize(remedy)))
 	return append(answer, growth...), append(brief, growth...)
+}
+
+// isSolvedBySetting reports whether the fix for a problem is a higher limit in nats.conf, or more time for a start.
+func isSolvedBySetting(f evaluate.Finding) bool {
+	return f.Setting() != "" || f.IsFault() && f.IsThreshold() && f.AboutColdStart() && !f.Threshold.Custom
+}
+
+// lastRemedy returns what must change for the load at the end of the period, or "". The requirements already have the volume and
+// the memory for that month, so they only add the settings.
+func (r Requirements) lastRemedy() string {
+	last := r.Forecast.Last
+	if r.Checked != nil {
+		return checkreport.OfPrediction(last).Problem.Remedy
+	}
+	var fixes []string
+	for _, f := range last.Verdict.Problems() {
+		if isSolvedBySetting(f) {
+			fixes = append(fixes, prose.Capitalize(evaluate.FixOf(last.Run, f)))
+		}
+	}
+	return prose.Sentences(prose.Unique(fixes)...)
 }
 
 // checks returns those of today's load, and one for each later problem, which --fail-on warn must see.
@@ -74,18 +102,19 @@ func (r Requirements) volumeAssumptions() []string {
 	return []string{"you provision the required performance, as far as the type allows"}
 }
 
-// describeUsable returns the least volume with which nothing fails, or "" if that is the required one.
+// describeUsable returns the least volume with which nothing fails, or "" if that is the required one. For a given volume, the
+// verdict or its Fix says what is usable.
 func (r Requirements) describeUsable() string {
 	usable, required := r.Usable, r.Recommended
-	if usable.Amounts == required.Amounts {
+	if usable.Amounts == required.Amounts || r.request.Volume.Size > 0 {
 		return ""
 	}
 	usable.Size = 0 // it is the same
-	text := prose.DescribeAmounts(usable.Amounts) + ", if you accept warnings."
+	text := prose.DescribeAmounts(usable.Amounts)
 	if usable.MemoryLimit < required.MemoryLimit {
-		text += " That takes " + prose.FormatBytes(int64(usable.MemoryLimit)) + " of memory."
+		text += " (" + prose.FormatBytes(int64(usable.MemoryLimit)) + " of memory)"
 	}
-	return text
+	return text + ", if you accept warnings."
 }
 
 // describeThresholds names the user's thresholds that do not change the requirements, and says why.

@@ -26,7 +26,7 @@ type Requirements struct {
 	Server string `json:"server,omitempty"`
 	// Reasons explain each required amount in plain words.
 	Reasons []string `json:"reasons"`
-	// Warning is set if the streams exceed max_file_store, an account's max_file or max_ha_assets.
+	// Warning is set if the streams of the Workload exceed max_file_store, an account's max_file or max_ha_assets.
 	Warning string `json:"warning,omitempty"`
 	// Assumptions are those that decide the requirements. The way to change one is in its text, or else in Notes.
 	Assumptions []string `json:"assumptions"`
@@ -52,9 +52,6 @@ func NewRequirements(req capacity.Request, notes []string) (Requirements, error)
 	r.Problem = r.prediction.Problem
 	w := r.Workload
 	r.Warning = checkreport.LimitsWarning(w)
-	if r.Warning != "" && r.sizedMonth() > 0 {
-		r.Warning = fmt.Sprintf("In month %d, %s", r.sizedMonth(), prose.Uncapitalize(r.Warning))
-	}
 	r.Reasons = r.explain(req.Thresholds)
 	var hints []string
 	r.Assumptions, hints = sizingAssumptions(outlook)
@@ -110,6 +107,14 @@ func (r Requirements) sizedMonth() int {
 		return 0
 	}
 	return r.request.Growth.Months
+}
+
+// inSizedMonth returns a suffix such as ", month 12", or "" if the requirements are for today.
+func (r Requirements) inSizedMonth() string {
+	if r.sizedMonth() == 0 {
+		return ""
+	}
+	return fmt.Sprint(", month ", r.sizedMonth())
 }
 
 // summary returns r for JSON. If the size of a stream is unknown, it omits the figures that follow from the size,
@@ -204,6 +209,7 @@ func (r Requirements) page() page.Page {
 	p.Parts = r.parts()
 	r.addRequirements(&p)
 	r.addAssumptions(&p)
+	fitScreen(&p)
 	return p
 }
 
@@ -242,12 +248,6 @@ func (r Requirements) parts() []page.Part {
 	if r.request.Volume.Size > 0 { // the user has chosen
 		recommended.Visibility = page.Verbose
 	}
-	growth := growthParts(r.Forecast, r.volumeName())
-	for i, part := range growth {
-		if part.Visibility == page.FoldedOnPages {
-			growth[i].Visibility = page.Folded
-		}
-	}
 	why := page.BulletList("Why", r.Reasons...)
 	why.Footnote = r.caveat()
 	why.Visibility = page.Verbose
@@ -259,26 +259,23 @@ func (r Requirements) parts() []page.Part {
 	input := page.Part{Title: "Workload and settings", Lines: prose.WorkloadLines(r.request.Workload)}
 	input.Lines.Add("Server", r.describeSettings())
 	return slices.Concat(
-		[]page.Part{r.overviewPart(), recommended}, growth, []page.Part{why, serverLoss},
+		[]page.Part{r.overviewPart(), recommended}, growthParts(r.Forecast, r.volumeName()), []page.Part{why, serverLoss},
 		page.Fold(
-			page.BulletList("Warnings", r.Warning),
 			page.BulletList("All assumptions", r.Assumptions...),
 			page.BulletList("Notes", r.Notes...),
 			r.prediction.Situations,
 			r.prediction.AllChecks,
-			r.needsPart(),
 			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 			r.unsuitablePart(),
-			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()),
-			r.restartPart(),
+			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()+r.inSizedMonth()),
 			input,
 		))
 }
 
 // addRequirements adds to the answer what to buy, and then what could make that wrong.
 func (r Requirements) addRequirements(p *page.Page) {
-	// The figures need the room more than the general effects of a problem do.
-	p.Answer = slices.DeleteFunc(p.Answer, func(l page.Line) bool { return l.Name == "Impact" || l.Name == "Expect" })
+	// The figures need the room more than the general effects of a problem do, and they say what a better volume takes.
+	p.Answer = withoutLines(p.Answer, "Impact", "Or")
 	var lines page.Lines
 	lines.Add("Usable", r.describeUsable())
 	lines.Add("Required", r.headline())
@@ -287,17 +284,32 @@ func (r Requirements) addRequirements(p *page.Page) {
 	lines.Add("Instance", r.describeInstance())
 	lines.Add("Cloud", r.describeNoVolume())
 	lines.Add("Elections", r.describeElections())
-	p.Brief = slices.Concat(p.Brief, lines, prose.SentenceLines("Assumes", r.mainAssumptions()))
+	p.Brief = slices.Concat(p.Brief, lines, r.prediction.Caveats, prose.SentenceLines("Assumes", r.mainAssumptions()))
 
 	lines.Add("Layout", checkreport.SummarizePlacement(r.ServerLoss))
-	risks := prose.Unique([]string{checkreport.SummarizeServerLoss(r.ServerLoss), r.describeSlowRecovery()})
-	p.Answer = slices.Concat(p.Answer, lines, prose.SentenceLines("Risks", risks), prose.SentenceLines("Assumes", r.volumeAssumptions()))
+	lines.Add("Risks", checkreport.SummarizeServerLoss(r.ServerLoss))
+	p.Answer = slices.Concat(p.Answer, lines, r.prediction.Caveats)
+}
+
+func withoutLines(lines page.Lines, names ...string) page.Lines {
+	return slices.DeleteFunc(lines, func(l page.Line) bool { return slices.Contains(names, l.Name) })
+}
+
+// fitScreen shortens a text that is too long even with one assumption. The headline and the line Load summarize the cause, and
+// the line Required summarizes the table of needs.
+func fitScreen(p *page.Page) {
+	if p.Height() > checkreport.ScreenHeight {
+		p.Answer = withoutLines(p.Answer, "Cause")
+	}
+	if p.Height() > checkreport.ScreenHeight {
+		p.Parts[0].Visibility = page.Verbose
+	}
 }
 
 // addAssumptions adds the main assumptions and then the notes, as far as they fit on the screen. It adds
-// at least one, and says how many it has left out.
+// at least one besides that on the volume, and says how many it has left out.
 func (r Requirements) addAssumptions(p *page.Page) {
-	answer := p.Answer
+	answer := slices.Concat(p.Answer, prose.SentenceLines("Assumes", r.volumeAssumptions()))
 	notes := r.inputNotes
 	if r.ServerLoss == nil { // a single server leaves room for the notes on the model
 		notes = slices.Concat(notes, r.Notes)
@@ -403,30 +415,4 @@ func (r Requirements) describeStreams() string {
 		return "both streams"
 	}
 	return "all " + units.Plural(count, "stream")
-}
-
-// needsPart lists each purpose for which a quantity such as IOPS is needed.
-func (r Requirements) needsPart() page.Part {
-	p := page.Part{
-		Title:        "All needs",
-		Columns:      []string{"needed for", "#workload uses", "#required", "basis"},
-		Footnote:     "The strictest need for each quantity decides.",
-		KeepTogether: true,
-	}
-	add := func(q volumetype.Quantity, required capacity.Requirement) {
-		u := prose.QuantityUnits[q]
-		for _, n := range required.Needs {
-			p.Rows = append(p.Rows, []string{
-				u.Name + ", " + n.Purpose.Name(), u.Number(n.Demand), u.Number(n.Required),
-				cmp.Or(n.Threshold, n.Purpose.Basis()),
-			})
-		}
-	}
-	add(volumetype.IOPS, r.IOPS)
-	add(volumetype.Throughput, r.Throughput)
-	if r.coversStore() {
-		add(volumetype.Size, r.knownSize())
-	}
-	add(volumetype.FsyncLatency, r.FsyncLatency)
-	return p
 }

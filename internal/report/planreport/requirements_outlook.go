@@ -27,9 +27,8 @@ func (r Requirements) overviewPart() page.Part {
 			name, prose.QuantityUnits[volumetype.IOPS].Number(a.IOPS), prose.QuantityUnits[volumetype.Throughput].Number(a.Throughput), size,
 		})
 	}
-	var when string
+	when := r.inSizedMonth()
 	if r.request.Growth.PerMonth > 0 {
-		when = fmt.Sprint(", month ", r.request.Growth.Months)
 		add("each server, today", r.Forecast.ByMonth[0].Amounts)
 	}
 	add("each server"+when, r.Amounts())

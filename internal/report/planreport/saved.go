@@ -21,12 +21,13 @@ func (r Requirements) layOutSaved(p *page.Page) {
 	p.Stamp = report.Stamp(saved.Whole().Recording(), report.NATSServerOf(saved))
 	p.Scope = r.savedScope()
 	p.Ticket = true
-	p.More = "For all checks, the restart times and the Helm values, add -v."
-	p.Answer = append(p.Answer, prose.SentenceLines("Assumes", r.givenAssumptions)...)
+	p.More = "For all checks and the Helm values, add -v."
+	p.Answer = slices.Concat(p.Answer, r.prediction.Caveats, prose.SentenceLines("Assumes", r.givenAssumptions))
+	p.Brief = append(p.Brief, r.prediction.Caveats...)
 	input := page.Part{Title: "The other load", Lines: prose.WorkloadLines(r.request.Workload)}
 	p.Parts = slices.Concat(
 		[]page.Part{r.prediction.Situations}, growthParts(r.Forecast, "measured volume"),
-		page.Fold(r.prediction.AllChecks, r.needsPart(), checkreport.RecoveryPart(r.Recovery, "this volume"), input))
+		page.Fold(r.prediction.AllChecks, checkreport.RecoveryPart(r.Recovery, "this volume"), input))
 }
 
 // savedScope returns the volumes and both loads.

@@ -120,12 +120,6 @@ func FormatThresholdValue(m metrics.Metric, x float64, unit units.Unit) string {
 
 func FormatSeconds(s float64) string { return fmt.Sprintf("%.1f s", s) }
 
-// Units of time, in seconds.
-const (
-	secondsPerMinute = 60
-	SecondsPerHour   = 60 * secondsPerMinute
-)
-
 // FormatWholeSeconds formats a duration rounded to seconds, such as "12 s".
 func FormatWholeSeconds(s float64) string { return FormatCount(math.Round(s)) + " s" }
 

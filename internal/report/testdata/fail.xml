@@ -35,7 +35,7 @@ Threshold: election.max < 4s
 		<testcase name="fsync.rate" classname="storebench.fsync" time="3.000">
 			<failure message="fsync.rate: 400/s (threshold &gt; 500/s)." type="failed"><![CDATA[Cause: fsync.rate: 400/s (threshold > 500/s).
 Impact: Elections and snapshots wait for fsyncs, so failovers are slow.
-Fix: Use a volume with 611 IOPS, 6.69 MB/s, an fsync.rate above 500/s and an fsync p99 under 10 ms.
+Fix: Use a volume with 611 IOPS and an fsync.rate above 500/s.
 Observed: tasks waited for I/O 55% of the time; nvme1n1 was 98% busy, and took 2.00 ms per write, 0 ms per read and 30.0 ms per flush
 Threshold: fsync.rate > 500/s
 ]]></failure>
@@ -44,7 +44,7 @@ Threshold: fsync.rate > 500/s
 			<system-out><![CDATA[WARN fsync p99: 45.0 ms (threshold < 10 ms); the median is 30.0 ms.
 Cause: fsync p99: 45.0 ms (threshold < 10 ms); the median is 30.0 ms.
 Impact: Elections and snapshots wait for fsyncs, so failovers are slow.
-Fix: Use a volume with 611 IOPS, 6.69 MB/s, an fsync.rate above 500/s and an fsync p99 under 10 ms.
+Fix: Use a volume with 611 IOPS, an fsync.rate above 500/s and an fsync p99 under 10 ms.
 Observed: tasks waited for I/O 55% of the time; nvme1n1 was 98% busy, and took 2.00 ms per write, 0 ms per read and 30.0 ms per flush
 Threshold: fsync.p99 < 10ms
 Basis: A rule of thumb for any Raft log.
