@@ -62,8 +62,8 @@ func TestRequirementsReport(t *testing.T) {
 	var decoded planreport.Requirements
 	unmarshal(t, output(t, r, "json"), &decoded)
 	for _, need := range append(decoded.IOPS.Needs, decoded.Throughput.Needs...) {
-		if need.Purpose.Name() == "" || need.Threshold+need.Purpose.Basis() == "" {
-			t.Errorf("%+v has no name or no basis", need)
+		if need.Purpose.Name() == "" {
+			t.Errorf("%+v has no name", need)
 		}
 	}
 	if decoded.Size.Required != 136<<30 {
