@@ -337,10 +337,10 @@ func TestDefinitionFiles(t *testing.T) {
 		{"--workload-from values.yaml", "", command.ExitUsage, []string{"helm template CHART -f testdata/definitions/values.yaml"}},
 		{"--nats-config values.yaml", "", command.ExitUsage, []string{"helm template nats nats/nats -f VALUES"}},
 		{
-			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB", "", command.ExitFail,
-			[]string{"Raise max_file of account APP from 20.0 GiB to at least 30GiB"},
+			"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=10GiB --fail-on warn", "", command.ExitFail,
+			[]string{"Raise max_file of account APP to at least 30GiB"},
 		},
-		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", command.ExitPass, []string{"hold the stream. Risks"}},
+		{"--nats-config account-limit.conf --streams 1 --stream-config max_bytes=6GiB", "", command.ExitPass, []string{"PASS Prediction"}},
 		{"--nats-config store-dir-variable.conf", "--sync always", command.ExitPass, nil},
 		{"--profile five-servers.yaml", "", command.ExitPass, []string{"on each server that holds all 62 streams"}},
 		{"--profile five-servers.yaml --rate 4k", "", command.ExitPass, []string{"r3: 2,900 msg/s", "r1: 1,000 msg/s", "kv: 100 msg/s"}},
@@ -354,7 +354,7 @@ func TestDefinitionFiles(t *testing.T) {
 		}
 		if tt.sameAs != "" {
 			byFlags, _ := recommendation(tt.sameAs)
-			answer := byFlags[strings.Index(byFlags, "REQUIRED "):]
+			answer := answerOf(t, byFlags)
 			required, _, _ := strings.Cut(answer, " Assumes ")
 			tt.want = append(tt.want, required)
 		}

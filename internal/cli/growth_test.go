@@ -60,12 +60,14 @@ func TestGrowthSizesForTheEndOfThePeriod(t *testing.T) {
 
 func TestGivenVolumeRunsOut(t *testing.T) {
 	flags := clusterWorkload + " --servers 5 --growth 8% --volume-size 2TiB --volume-type " // 1,143 GiB today
-	if got, want := *requirementsOf(t, flags+"gp3-provisioned").Forecast.RunsOut, (capacity.RunOut{Month: 8, Resource: capacity.Space}); got != want {
-		t.Errorf("runs out %+v, want %+v", got, want)
+	if got := requirementsOf(t, flags+"gp3-provisioned").Forecast.RunsOut; got == nil || got.Month != 8 || got.Resource != capacity.Space {
+		t.Errorf("runs out %+v, want of space in month 8", got)
 	}
-	_, err := executeRoot(t, strings.Fields("plan --requirements "+flags+"gp3")...)
-	if code := command.ExitCode(err); code != command.ExitFail {
-		t.Errorf("a volume with too few IOPS today exits %d, want %d", code, command.ExitFail)
+	// The 240 consumers of a server save their state 2,400 times per second. gp3 has 3,000 IOPS, and lacks only the margin. st1 has 500.
+	for volumeType, want := range map[string]int{"gp3": command.ExitPass, "st1": command.ExitFail} {
+		if r, code := planWith(t, flags+volumeType); code != want || r.Volume.IOPS >= r.Forecast.ByMonth[0].IOPS {
+			t.Errorf("%s has %v IOPS and exits %d, want %d and less than %v", volumeType, r.Volume.IOPS, code, want, r.Forecast.ByMonth[0].IOPS)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"storebench/internal/command"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/report/planreport"
+	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 )
 
@@ -93,9 +94,10 @@ func TestStreamsOnOtherServersHideNoNeed(t *testing.T) {
 			}
 		}
 	}
-	args := "plan --requirements -v --profile " + clusters + "queue-plus.yaml --volume-type gp3 --volume-size 1TiB"
-	if text, err := executeRoot(t, strings.Fields(args)...); command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "Throughput of n1:") {
-		t.Errorf("%v, want exit code 3 for the throughput of n1:\n%s", err, text)
+	// No threshold of a check covers a backlog, so it raises the requirements and fails no volume.
+	text := requirementsText(t, "-v --profile "+clusters+"queue-plus.yaml --volume-type gp3 --volume-size 1TiB")
+	if !strings.Contains(text, "Throughput of n1:") {
+		t.Errorf("the report lacks the throughput of n1:\n%s", text)
 	}
 }
 
@@ -107,7 +109,7 @@ func TestStorageLimitOfZeroAdmitsNoStream(t *testing.T) {
 	} {
 		config := "--nats-config " + tempFile(t, "nats.conf", conf)
 		for _, flags := range []string{config + " --stored 10GiB", config, savedProfile(t, config)} {
-			if _, err := executeRoot(t, strings.Fields("plan --requirements "+flags)...); command.ExitCode(err) != want {
+			if _, err := executeRoot(t, strings.Fields("plan --requirements --fail-on warn "+flags)...); command.ExitCode(err) != want {
 				t.Errorf("%s with %s: %v, want exit code %d", conf, flags, err, want)
 			}
 		}
@@ -116,17 +118,22 @@ func TestStorageLimitOfZeroAdmitsNoStream(t *testing.T) {
 
 func TestVolumeOfAGrownClusterRunsOut(t *testing.T) {
 	args := "plan --requirements --workload-from " + clusters + "grown --cipher none --rate 500 --servers 5 --volume-type gp3 --volume-size 140GiB"
-	if text, err := executeRoot(t, strings.Fields(args)...); command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "RUNS OUT") {
+	if text, err := executeRoot(t, strings.Fields(args)...); command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "too little free space") {
 		t.Errorf("%v, want exit code 3:\n%s", err, text)
 	}
 }
 
-func TestSomeServersApproveNoVolume(t *testing.T) {
-	args := "plan --requirements --workload-from " + clusters + "r1/jsz1.json --workload-from " + clusters + "r1/jsz2.json" +
+// A check of these streams would pass too, so the answer only says that it does not cover the other servers.
+func TestVerdictOfSomeServersNamesItsScope(t *testing.T) {
+	flags := "--workload-from " + clusters + "r1/jsz1.json --workload-from " + clusters + "r1/jsz2.json" +
 		" --rate 1000 --servers 5 --volume-type gp3 --volume-size 60GiB" + serverFlags
-	text, err := executeRoot(t, strings.Fields(args)...)
-	if command.ExitCode(err) != command.ExitInconclusive || strings.Contains(text, "SUFFICES") {
-		t.Errorf("%v, want exit code 4:\n%s", err, text)
+	if r := requirementsOf(t, flags); r.Status != results.Pass || !r.ServerLoss.HasUnreadServers() {
+		t.Errorf("%v for %+v, want a pass with unread servers", r.Status, r.ServerLoss)
+	}
+	for _, verbosity := range []string{"", " -q"} {
+		if text := requirementsText(t, flags+verbosity); !strings.Contains(text, "on each server that was read") {
+			t.Errorf("the answer seems to cover all servers:\n%s", text)
+		}
 	}
 }
 
@@ -166,8 +173,8 @@ func TestHealthyClustersStayWithinMaxFileStore(t *testing.T) {
 		"--profile " + clusters + "two.yaml --servers 7 --nats-config " + clusters + "mfs.conf",
 		"--workload-from " + clusters + "r1 --rate 1000 --nats-config " + limit,
 	} {
-		if r := requirementsOf(t, flags); r.Warning != "" {
-			t.Errorf("%s: %s", flags, r.Warning)
+		if r := requirementsOf(t, flags); r.Forecast != nil && r.Forecast.RunsOut != nil {
+			t.Errorf("%s: it runs out %+v: %s", flags, r.Forecast.RunsOut, r.Cause)
 		}
 	}
 }

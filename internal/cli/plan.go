@@ -51,7 +51,7 @@ With --requirements and no DIR, print the IOPS, throughput and space that each
 server needs, a recommended volume from each cloud vendor, and the predicted
 verdict on it. --volume-type and --volume-size name another volume. These
 figures come from a model; nothing is measured. -v adds the reasons, all
-assumptions, the needs by month, the other volume types and the restart times.
+assumptions, the needs by month, the other volume types and the Helm values.
 
 --servers spreads the streams over a cluster, and shows what the loss of one
 does. --growth names the months in which a rising load gets a worse verdict.
@@ -61,7 +61,7 @@ A prediction has the verdicts and the exit codes of a check. To reject a load
 that gets a warning, add --fail-on warn.
 
 Exit codes: 0 the volume sustains the workload, 1 error, 2 usage or unusable
-DIR, 3 it does not, 4 inconclusive or incomplete, 130 interrupted.
+DIR, 3 it does not, 4 inconclusive, 130 interrupted.
 
 Guide: docs/capacity-planning.md`,
 		Example: `  # A capacity report, also saved as a self-contained HTML page

@@ -94,6 +94,13 @@ func TestReleasedFilesKeepTheirExitCodes(t *testing.T) {
 	}
 }
 
+// rejudgedValues are those of a summary that today's rules change. The changelog has an upgrade step for each.
+var rejudgedValues = map[string][]string{
+	// The trial of 500 msg/s was the first that did not pass. That release recommended the step below it. A max latency
+	// varies between runs, so a check of that load often did not pass, and the recommendation is now two steps below.
+	"plan": {".capacity.recommended.messages_per_second is 315, want 400"},
+}
+
 func TestReleasedFilesKeepTheirSummaries(t *testing.T) {
 	t.Parallel()
 	for name, wantHeadroom := range map[string]any{
@@ -102,11 +109,8 @@ func TestReleasedFilesKeepTheirSummaries(t *testing.T) {
 		out, _ := executeRoot(t, "report", released(name+".json.zst"), "--json") // some exit 3
 		got := parseObject(t, out)
 		want := parseObject(t, fileText(t, released(name+".summary")))
-		if name == "plan" { // today's rules keep a margin below the first load that did not pass
-			want["capacity"].(jsonObject)["recommended"] = jsonObject{"messages_per_second": 315.0}
-		}
-		if lost := lostValues("", want, got); lost != nil {
-			t.Errorf("%s:\n%s", name, strings.Join(lost, "\n"))
+		if diff := cmp.Diff(rejudgedValues[name], lostValues("", want, got)); diff != "" {
+			t.Errorf("%s has changed values (-want +got):\n%s", name, diff)
 		}
 		headroom, _ := got["headroom"].(jsonObject)
 		if ratio, _ := headroom["ratio"].(float64); headroom["resource"] != wantHeadroom || (ratio > 0) != (wantHeadroom != nil) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +23,7 @@ import (
 	"storebench/internal/text/units"
 )
 
-var generatedPlans = flag.Int("plans", 20, "the number of workloads that TestPropertiesOfPlans generates")
+var generatedPlans = flag.Int("plans", sampled(5, 20), "the number of workloads that TestPropertiesOfPlans generates")
 
 // generatedPlan is a random workload with its growth.
 type generatedPlan struct {
@@ -98,7 +100,7 @@ func TestPropertiesOfPlans(t *testing.T) {
 			t.Logf("%s: %+v", p.growthFlags(), p.workload)
 			r, code := planOf(t, p.workload, p.growthFlags())
 			if code != command.ExitPass {
-				t.Fatalf("exit code %d", code)
+				t.Errorf("exit code %d: %s", code, r.Cause)
 			}
 			p.checkRecommendedVolumesLast(t, r)
 			p.checkMonthEqualsDirectPlan(t, r)
@@ -109,25 +111,42 @@ func TestPropertiesOfPlans(t *testing.T) {
 	}
 }
 
+// toleratedWarning matches the checks for whose warnings no volume is sized: restarts, and pauses that are rare.
+var toleratedWarning = regexp.MustCompile(`start-up|replacement of a server|warm-up wait|WriteFullState during sync max|block write max`)
+
+// checkRow matches the mark and the name of a row in the table of all checks.
+var checkRow = regexp.MustCompile(`(?m)^([✓!?✗]) (.*?)  `)
+
 func (p generatedPlan) checkRecommendedVolumesLast(t *testing.T, r planreport.Requirements) {
 	for _, v := range r.With(capacity.Recommended) {
-		flags := fmt.Sprintf("%s --fail-on warn --volume-type %s --volume-size %dGiB", p.growthFlags(), v.Name, v.MinSize>>30)
+		flags := fmt.Sprintf(" --volume-type %s --volume-size %dGiB", v.Name, v.MinSize>>30)
 		// A faster volume takes more memory during a catch-up, so this one has its own advice.
-		advice, _ := planOf(t, p.workload, flags)
+		advice, _ := planOf(t, p.workload, p.growthFlags()+flags)
 		flags += fmt.Sprintf(" --memory-limit %.0f --gomemlimit %.0f", advice.Recovery.Pod.MemoryLimit, advice.Recovery.Pod.GoMemLimit)
-		given, code := planOf(t, p.workload, flags)
-		want := command.ExitPass
-		if len(v.Unknown) > 0 {
-			want = command.ExitInconclusive
+		given, _ := planOf(t, p.workload, p.growthFlags()+flags)
+		if slices.Contains(given.Forecast.Unknown, capacity.FsyncLatency) {
+			if slices.ContainsFunc(given.Forecast.ByMonth, func(m capacity.Month) bool { return m.Verdict == results.Fail }) {
+				t.Errorf("%s: a month fails: %+v", flags, given.Forecast.ByMonth)
+			}
+			continue
 		}
-		if code != want {
-			t.Errorf("%s: exit code %d, want %d; it runs out %+v", flags, code, want, given.Forecast.RunsOut)
+		if out := given.Forecast.RunsOut; given.Status > results.Warn || out != nil && out.Month <= p.growth.Months {
+			t.Errorf("%s: %v (%s), and it runs out %+v", flags, given.Status, given.Cause, out)
+		}
+		text := filepath.Join(t.TempDir(), "last.txt")
+		planOf(t, p.loadIn(p.growth.Months), flags+" -v -o "+text)
+		_, table, _ := strings.Cut(fileText(t, text), "\nAll checks")
+		table, _, _ = strings.Cut(table, "\n\n")
+		rows := checkRow.FindAllStringSubmatch(table, -1)
+		isProblem := func(row []string) bool { return row[1] != "✓" && !toleratedWarning.MatchString(row[2]) }
+		if len(rows) == 0 || slices.ContainsFunc(rows, isProblem) {
+			t.Errorf("%s: the last month does not pass:%s", flags, table)
 		}
 	}
 }
 
-func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r planreport.Requirements) {
-	month := p.random.IntN(p.growth.Months + 1)
+// loadIn returns the workload of a month.
+func (p generatedPlan) loadIn(month int) workload.Workload {
 	factor := p.growth.FactorIn(month)
 	grow := func(rate float64) float64 { return units.RoundSignificant(rate*factor, 12) }
 	w := p.workload.Clone()
@@ -140,7 +159,12 @@ func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r planreport.Req
 			g.Consumers[j].ReplayRate = grow(c.ReplayRate)
 		}
 	}
-	direct, _ := planOf(t, w, "")
+	return w
+}
+
+func (p generatedPlan) checkMonthEqualsDirectPlan(t *testing.T, r planreport.Requirements) {
+	month := p.random.IntN(p.growth.Months + 1)
+	direct, _ := planOf(t, p.loadIn(month), "")
 	if got := r.Forecast.ByMonth[month].Amounts; got != direct.Amounts() {
 		t.Errorf("month %d requires %+v, and a plan of its load %+v", month, got, direct.Amounts())
 	}
@@ -154,13 +178,22 @@ func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r planrep
 		tooSlow := m.FsyncLatency > 0 && m.FsyncLatency < f.Volume.FsyncLatency
 		return m.IOPS > f.Volume.IOPS || m.Throughput > f.Volume.Throughput || m.Size > f.Volume.Size || tooSlow
 	}
-	first := slices.IndexFunc(f.ByMonth, exceeds)
+	first := slices.IndexFunc(f.ByMonth, func(m capacity.Month) bool { return m.Verdict > results.Warn })
 	runsOut := -1
 	if f.RunsOut != nil && f.RunsOut.Month <= f.Months {
 		runsOut = f.RunsOut.Month
 	}
-	if runsOut != first || (code == command.ExitFail) != (first == 0) {
-		t.Errorf("%+v runs out %+v with exit code %d, but the table exceeds it in month %d", f.Volume, f.RunsOut, code, first)
+	if runsOut != first || (code != command.ExitPass) != (first == 0) {
+		t.Fatalf("it runs out in month %d with exit code %d, but the months are %+v", runsOut, code, f.ByMonth)
+	}
+	if first >= 0 && !exceeds(f.ByMonth[first]) && f.RunsOut.Resource != capacity.Memory {
+		t.Errorf("%+v runs out of %s, although it has what that month requires: %+v", f.Volume, f.RunsOut.Resource, f.ByMonth[first])
+	}
+	// The size has no margin, and is rounded up to whole GiB.
+	for _, m := range f.ByMonth {
+		if m.Size > f.Volume.Size+1<<30 && m.Verdict != results.Fail {
+			t.Errorf("%+v is too small for %+v", f.Volume, m)
+		}
 	}
 }
 

@@ -22,11 +22,23 @@ func requirementsText(t *testing.T, flags string) string {
 	return text
 }
 
+var predictedAnswer = regexp.MustCompile(`(?s)(PASS|WARN|FAIL|INCONCLUSIVE) +Prediction: .*`)
+
+// answerOf returns the text of a prediction from its verdict on.
+func answerOf(t *testing.T, text string) string {
+	t.Helper()
+	answer := predictedAnswer.FindString(text)
+	if answer == "" {
+		t.Fatalf("no verdict:\n%s", text)
+	}
+	return answer
+}
+
 // The last screen of a terminal of 80×24 has the whole answer, and -q prints its beginning.
 func TestRequirementsFitOneScreen(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
 	const screenLines = 23 // above the prompt
-	thresholdExpression := regexp.MustCompile(`\w ?[<>]=? ?\d`)
+	thresholdExpression := regexp.MustCompile(`[a-z]+[_.][\w.]+ ?[<>]=? ?\d`)
 	for _, flags := range []string{
 		"",
 		bigWorkload + " --stream-config max_age=6h",
@@ -43,14 +55,13 @@ func TestRequirementsFitOneScreen(t *testing.T) {
 		clusterWorkload + " --servers 5 --growth 8%",
 	} {
 		text := requirementsText(t, flags)
-		_, answer, _ := strings.Cut(text, "\nREQUIRED ")
-		lines := strings.Count(answer, "\n")
-		if lines == 0 || lines > screenLines {
+		answer := answerOf(t, text)
+		if lines := strings.Count(answer, "\n"); lines > screenLines {
 			t.Errorf("%s: the answer takes %d lines:\n%s", flags, lines, text)
 		}
 		quiet := requirementsText(t, flags+" -q")
 		headline := strings.Fields(answer)[:8] // the two may wrap differently
-		if !slices.Equal(strings.Fields(quiet)[:9], append([]string{"REQUIRED"}, headline...)) || strings.Count(quiet, "\n") > maxQuietLines {
+		if !slices.Equal(strings.Fields(quiet)[:8], headline) || strings.Count(quiet, "\n") > maxQuietLines {
 			t.Errorf("%s: -q does not print just the answer:\n%s", flags, quiet)
 		}
 		if thresholdExpression.MatchString(answer) {
@@ -68,7 +79,7 @@ func TestRequirementsExplainThemselves(t *testing.T) {
 	}{
 		{bigWorkload + " --stream-config max_age=6h", []string{
 			"304 MB/s and 1,825 GiB, on each of 3 servers that hold all 12 streams",
-			"290 MiB/s*", "1 MiB/s is 1.05 MB/s", "allow 4.7 h for a start or a replacement",
+			"290 MiB/s*", "1 MiB/s is 1.05 MB/s", "Allow 17,000 s for a start",
 			"(wbt_lat_usec). Without that, the volume needs",
 		}, "--threshold"},
 		{"--rate 40k --size 1500 --streams 6 --consumers 24 --fanout 2 --stream-config max_age=6h -v", []string{

@@ -17,27 +17,30 @@ const heavyWorkload = "--rate 10k --size 4KiB --streams 6 --consumers 20 --strea
 
 func TestRequirementsOnAnInstance(t *testing.T) {
 	const p30 = " --volume-type premium-ssd --volume-size 1TiB"
-	for flags, want := range map[string]int{
-		p30:                                          command.ExitPass,
-		p30 + " --instance-type other":               command.ExitPass,
-		p30 + " --instance-type D8s_v5":              command.ExitPass,
-		p30 + " --instance-type M8ms":                command.ExitFail, // 125 MB/s
-		" --instance-type M8ms":                      command.ExitFail,
-		" --instance-type m6i.large":                 command.ExitFail,
-		" --instance-type n2-standard-4":             command.ExitPass,
-		" --volume-size 1TiB --instance-type M8ms":   command.ExitFail,
-		" --volume-size 1TiB --instance-type D8s_v5": command.ExitPass,
-		" --volume-size 1TiB --volume-type gp3-provisioned --instance-type m6i.large": command.ExitFail,
+	// The load needs 87 MB/s. The thresholds warn from 60% of a limit, and fail from 80%.
+	for flags, want := range map[string]results.Status{
+		p30:                                          results.Pass,
+		p30 + " --instance-type other":               results.Pass,
+		p30 + " --instance-type D8s_v5":              results.Pass,
+		p30 + " --instance-type M8ms":                results.Warn, // 125 MB/s
+		" --instance-type M8ms":                      results.Warn,
+		" --instance-type m6i.large":                 results.Fail, // 81 MB/s
+		" --instance-type n2-standard-4":             results.Pass,
+		" --volume-size 1TiB --instance-type M8ms":   results.Warn,
+		" --volume-size 1TiB --instance-type D8s_v5": results.Pass,
+		" --volume-size 1TiB --volume-type gp3-provisioned --instance-type m6i.large": results.Fail,
 	} {
-		r, code := planWith(t, heavyWorkload+flags)
-		if code != want {
-			t.Errorf("%s: exit code %d for %.0f MB/s, want %d", flags, code, r.Throughput.Required/1e6, want)
+		// A small store keeps the restarts short, so that only the rates can warn.
+		flags += " --stored 10GiB --threshold write_full_state_sync.max<4s"
+		r, _ := planWith(t, heavyWorkload+flags)
+		if r.Status != want {
+			t.Errorf("%s: %v for %.0f MB/s, want %v: %s", flags, r.Status, r.Throughput.Required/1e6, want, r.Cause)
 		}
 		if r.Instance == nil {
 			continue
 		}
 		sufficient := r.With(capacity.Recommended, capacity.Alternative, capacity.Oversized)
-		if (len(sufficient) > 0) != (want == command.ExitPass) {
+		if (len(sufficient) > 0) != (want == results.Pass) {
 			t.Errorf("%s: these volumes suffice: %+v", flags, sufficient)
 		}
 		for _, v := range r.Volumes {
@@ -45,31 +48,31 @@ func TestRequirementsOnAnInstance(t *testing.T) {
 				t.Errorf("%s: lists %s", flags, v.Title)
 			}
 		}
-		text, _ := executeRoot(t, strings.Fields("plan --requirements -q "+heavyWorkload+flags)...) // the code was tested above
-		if blamed := strings.Contains(text, r.Instance.Name+" instance"); blamed != (want == command.ExitFail) {
-			t.Errorf("%s: the answer is %s", flags, text)
+		if blamed := strings.Contains(r.Fix, "instance type"); blamed != (want != results.Pass) {
+			t.Errorf("%s: the fix is %q", flags, r.Fix)
 		}
 	}
 }
 
 func TestSlowVolumeIsNotBlamedOnItsInstance(t *testing.T) {
-	args := "plan --requirements " + heavyWorkload + " --volume-type gp3 --volume-size 1TiB --instance-type m6i.8xlarge"
-	text, err := executeRoot(t, strings.Fields(args)...)
-	if command.ExitCode(err) != command.ExitFail || !strings.Contains(text, "This gp3 volume") {
-		t.Errorf("%v: %s", err, text)
+	r, _ := planWith(t, heavyWorkload+" --volume-type gp3 --volume-size 1TiB --instance-type m6i.8xlarge")
+	if r.Status != results.Warn || !strings.Contains(r.Fix, "a volume with") || strings.Contains(r.Fix+r.ForPass, "instance") {
+		t.Errorf("%v, with the fix %q %q", r.Status, r.Fix, r.ForPass)
 	}
 }
 
 func TestInstanceRunsOutWithGrowth(t *testing.T) {
-	r, _ := planWith(t, heavyWorkload+" --growth 10% --instance-type D8s_v5")
+	r, _ := planWith(t, heavyWorkload+" --growth 10% --instance-type D8s_v5 --threshold write_full_state_sync.max<1m")
 	out := r.Forecast.RunsOut
 	if r.Status != results.Warn || out.Resource != capacity.Throughput {
 		t.Fatalf("%v, and runs out %+v", r.Status, out)
 	}
-	before := r.Forecast.ByMonth[out.Month-1].Throughput
-	after := r.Forecast.ByMonth[out.Month].Throughput
-	if before > 290e6 || after <= 290e6 {
-		t.Errorf("runs out between %.0f and %.0f bytes per second, want at 290 MB/s", before, after)
+	// The rare pause behind a periodic sync is accepted above, because its worst case would leave earlier months undecided.
+	// The instance sustains 290 MB/s, and the threshold fails from 80% of that. The load of month 0 needs 86.7 MB/s.
+	before := 86.7e6 * r.Forecast.FactorIn(out.Month-1)
+	after := 86.7e6 * r.Forecast.FactorIn(out.Month)
+	if limit := 0.8 * 290e6; before > limit || after <= limit {
+		t.Errorf("runs out between %.0f and %.0f bytes per second, want at %.0f", before, after, limit)
 	}
 }
 

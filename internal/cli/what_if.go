@@ -65,7 +65,7 @@ func (f *planFlags) readSaved(cmd *cobra.Command, path string) (*capacity.Saved,
 		return nil, err
 	}
 	runs := file.Runs()
-	if len(runs) == 0 || runs[0].ChecksCluster() {
+	if len(runs) == 0 || runs[0].ChecksCluster() || len(runs[0].Workload.Streams) == 0 {
 		return nil, cmderr.Usagef("%s has not measured the capacity of a volume: pass the result of check DIR or plan DIR", path)
 	}
 	if err := f.volumeType.applyTo(file); err != nil {

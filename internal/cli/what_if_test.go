@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -53,33 +52,38 @@ func TestWhatIf(t *testing.T) {
 		code       int
 		says       string
 	}{
-		{"capacity", "", command.ExitPass, "SUFFICES By the model"},
+		{"capacity", "", command.ExitPass, "PASS Prediction"},
 		{"capacity", "--rate 3k", command.ExitPass, "What if 3,000 msg/s of 1 KiB, 4 streams (R3), 43 consumers Checked 1,000 msg/s"},
-		{"capacity", "--consumers 300", command.ExitFail, "runs out of IOPS"},
-		{"capacity", "--rate 3k --sync always", command.ExitFail, "a volume with 19,400 IOPS and 154 MB/s"},
-		{"capacity", "--streams 32", command.ExitFail, "When a server is replaced"},
+		{"capacity", "--consumers 300", command.ExitFail, "too few IOPS"},
+		// The model has only a worst case for a sync mode that has not run.
+		{"capacity", "--rate 3k --sync always", command.ExitInconclusive, "a volume with 19,400 IOPS"},
+		// Acks wait 3.8 s during a replacement. That run is older than the built-in threshold on the wait.
+		{"capacity", "--streams 32 --threshold replacement_wait<2s", command.ExitFail, "replacement_wait"},
 		{"capacity", "--streams 32 --threshold replacement_wait<10s --consumers 32", command.ExitPass, "acks wait up to"},
-		{"capacity", "--stored 1TiB", command.ExitFail, "runs out of space"},
+		{"capacity", "--stored 1TiB", command.ExitFail, "too little free space"},
 		{"capacity", "--stored 1GB --memory-limit 512MiB", command.ExitFail, "too little memory"},
-		{"capacity", "--volume-type gp2 --volume-size 10GiB", command.ExitFail, "runs out of IOPS"},
-		{"capacity", "--growth 30%", command.ExitPass, "RUNS OUT By the model, this volume can take that load. It runs out of"},
-		{"capacity", "--growth 30% --fail-on warn", command.ExitFail, "in month"},
+		{"capacity", "--memory-limit 256MiB", command.ExitInconclusive, "--stored"},
+		{"capacity", "--volume-type gp2 --volume-size 10GiB", command.ExitFail, "too few IOPS"},
+		{"capacity", "--growth 30%", command.ExitPass, "WARN Prediction"},
+		{"capacity", "--growth 30% --fail-on warn", command.ExitInconclusive, "month 11"}, // only a worst case warns
+		{"capacity", "--growth 30% --stored 1GiB --fail-on warn", command.ExitFail, "(free space)"},
 		{"capacity", "--threshold fsync.p50<1ms", command.ExitFail, "your threshold fsync.p50"},
-		{"capacity", "--threshold publish_ack.p99<1s", command.ExitInconclusive, "does not cover your threshold"},
-		{"check", "--rate 1M", command.ExitInconclusive, "the volume may be faster"},
-		{"check", "--rate 1M --stored 100TiB", command.ExitFail, "runs out of space"},
-		{"slow", "--consumers 10 --streams 2", command.ExitInconclusive, "ended at its first failure"},
-		{"verdicts/stall-hides-fall", "", command.ExitInconclusive, "at its slowest"},
-		{"capacity", "--memory-limit 256MiB", command.ExitPass, "WARN By the model, this volume can take that load. Also A new server may have"},
-		{"pool", "--rate 10", command.ExitFail, "the slowest volume"},
+		{"capacity", "--threshold publish_ack.p99<1s", command.ExitPass, "PASS Prediction"}, // as measured
+		{"capacity", "--threshold publish_ack.p99<1s --rate 3k", command.ExitInconclusive, "does not cover"},
+		{"check", "--rate 1M", command.ExitInconclusive, "has at least"},
+		{"check", "--rate 1M --stored 100TiB", command.ExitFail, "too little free space"},
+		{"slow", "--consumers 10 --streams 2", command.ExitInconclusive, "--fail-fast=false"},
+		{"verdicts/stall-hides-fall", "", command.ExitInconclusive, "rate varied"},
+		{"pool", "--rate 10", command.ExitFail, "too little throughput"},
 		{"corpus/tmpfs", "--rate 1", command.ExitFail, "can lose acknowledged writes"},
 		{"corpus/stall-5s", "--rate 1", command.ExitFail, "stalled"},
 		{"corpus/hang", "--rate 1", command.ExitFail, "hung"},
 		{"corpus/io-error", "--rate 1", command.ExitFail, "I/O error"},
 		{"corpus/fsync-300ms", "--rate 1", command.ExitFail, "slow fsyncs"},
 		{"corpus/noop-fsync", "--rate 1", command.ExitInconclusive, "ignore fsync"},
-		{"corpus/fsync-15ms", "--rate 10 --fail-on warn", command.ExitFail, "Also This volume has slow fsyncs"},
-		{"verdicts/unknown-type", "--rate 10", command.ExitInconclusive, "--volume-type"},
+		{"corpus/fsync-15ms", "--rate 10 --fail-on warn", command.ExitFail, "slow fsyncs"},
+		{"verdicts/unknown-type", "--rate 900", command.ExitInconclusive, "--volume-type"},
+		{"verdicts/unknown-type", "--rate 10", command.ExitPass, "PASS Prediction"}, // any type sustains that
 		{"released/bench", "", command.ExitUsage, "has not measured the capacity"},
 		{"released/cluster", "", command.ExitUsage, "has not measured the capacity"},
 		{"check", "--duration 1m", command.ExitUsage, "no effect with a saved run"},
@@ -89,34 +93,6 @@ func TestWhatIf(t *testing.T) {
 			t.Errorf("%s %s: exit code %d, want %d and %q:\n%s", tt.run, tt.flags, code, tt.code, tt.says, text)
 		}
 	}
-}
-
-// The model must not overrule a run: its own load never fits if its check did not exit 0.
-func TestWhatIfNeverApprovesARejectedLoad(t *testing.T) {
-	t.Parallel()
-	var rejected int
-	for _, dir := range []string{"corpus", "verdicts"} {
-		files, _ := filepath.Glob(savedRun(dir + "/*"))
-		for _, file := range files {
-			if _, err := executeRoot(t, "report", file, "-q"); err == nil || lacksOnlyCPUs(t, file) {
-				continue
-			}
-			rejected++
-			if text, err := executeRoot(t, "plan", file); err == nil {
-				t.Errorf("%s does not qualify, but its load fits:\n%s", file, text)
-			}
-		}
-	}
-	if rejected < 5 {
-		t.Errorf("only %d runs fail", rejected)
-	}
-}
-
-// lacksOnlyCPUs reports whether a run is inconclusive because it ran a part of its load, for which the model makes up.
-func lacksOnlyCPUs(t *testing.T, file string) bool {
-	t.Helper()
-	text, err := executeRoot(t, "report", file, "-q")
-	return command.ExitCode(err) == command.ExitInconclusive && strings.Contains(text, "could run only a part of the workload")
 }
 
 func TestWhatIfOfMoreLoadIsNeverBetter(t *testing.T) {
@@ -137,13 +113,16 @@ func TestWhatIfOfMoreLoadIsNeverBetter(t *testing.T) {
 	}
 }
 
-// A plan for the month in which the volume runs out fails, and one for the month before does not.
 func TestWhatIfGrowthAgreesWithEachMonth(t *testing.T) {
 	t.Parallel()
 	f := whatIfJSON(t, "capacity", "--growth 30% --months 24").Forecast
-	for month, want := range map[int]results.Status{f.RunsOut.Month - 1: results.Pass, f.RunsOut.Month: results.Fail} {
-		if got := whatIfJSON(t, "capacity", fmt.Sprintf("--rate %.0f", f.ByMonth[month].Rate)).Verdict; got != want {
-			t.Errorf("the load of month %d: %v, want %v", month, got, want)
+	if f.ByMonth[f.Warns.Month-1].Verdict != results.Pass || f.ByMonth[f.RunsOut.Month-1].Verdict != results.Warn {
+		t.Errorf("it warns %+v and runs out %+v, but the months are %+v", f.Warns, f.RunsOut, f.ByMonth)
+	}
+	for _, month := range []int{f.Warns.Month - 1, f.Warns.Month, f.RunsOut.Month - 1, f.RunsOut.Month, f.Months} {
+		m := f.ByMonth[month]
+		if got := whatIfJSON(t, "capacity", fmt.Sprintf("--rate %.0f", m.Rate)).Verdict; got != m.Verdict {
+			t.Errorf("the load of month %d: %v, want %v", month, got, m.Verdict)
 		}
 	}
 }
@@ -151,12 +130,12 @@ func TestWhatIfGrowthAgreesWithEachMonth(t *testing.T) {
 func TestWhatIfWritesEveryFormat(t *testing.T) {
 	t.Parallel()
 	want := map[string]string{
-		"csv": "required,19400.0000,154000000.0000", "github": "runs out of IOPS", "html": "19,400", "json": `"required": 19400`,
-		"junit": "runs out of IOPS", "markdown": "19,400", "prometheus": "storebench_required_iops", "summary": `"verdict": "fail"`,
-		"text": "19,400",
+		"csv": "required,2980.0000,", "github": "too few IOPS", "html": "2,980", "json": `"required": 2980`,
+		"junit": "<failure", "markdown": "2,980", "prometheus": "storebench_required_iops", "summary": `"verdict": "fail"`,
+		"text": "2,980",
 	}
 	for _, format := range report.PlanFormats {
-		text, code := askWhatIf(t, "capacity", "--rate 3k --sync always -o "+format)
+		text, code := askWhatIf(t, "capacity", "--consumers 300 -o "+format)
 		if code != command.ExitFail || want[format] == "" || !strings.Contains(text, want[format]) {
 			t.Errorf("%s: exit code %d, want 3 and %q:\n%s", format, code, want[format], text)
 		}

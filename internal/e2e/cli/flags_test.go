@@ -328,8 +328,8 @@ func gateRuns(t *testing.T) []flagRun {
 		}},
 	}}, {name: "catch-up", setup: onVolume(catchup, "--rate=100", "--consumers=1", "--stored=4MiB"), flags: []flagCase{
 		{"--memory-limit=1MiB", metrics.CatchupMemory, func(r checkResult) bool {
-			failed := r.Verdict.With(evaluate.Failed)
-			return len(failed) > 0 && failed[0].Threshold.Value == 1<<20
+			hasLimit := func(f evaluate.Finding) bool { return f.IsThreshold() && f.Threshold.Value == 1<<20 }
+			return slices.ContainsFunc(r.Verdict.With(evaluate.Failed), hasLimit)
 		}},
 	}}}
 }

@@ -25,7 +25,7 @@ import (
 )
 
 // verdictLine matches the first line of the answer of a check.
-var verdictLine = regexp.MustCompile(`(?m)^(PASS|WARN|FAIL|INCONCLUSIVE|INCOMPLETE) `)
+var verdictLine = regexp.MustCompile(`(?m)^(PASS|WARN|FAIL|INCONCLUSIVE) `)
 
 // TestQuickStart runs the README's first command on a loop device, with a shorter duration.
 func TestQuickStart(t *testing.T) {
