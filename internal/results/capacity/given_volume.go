@@ -60,10 +60,14 @@ func (v GivenVolume) runWith(load workload.Workload, thresholds []profiles.Thres
 		speed.FsyncUnknown = false
 	}
 	model := modelOf(load)
+	demand := model.demand
+	if v.Type.FsyncLatency > 0 && load.WaitsForFsync() {
+		demand = load.DemandOn(speed.Fsync)
+	}
 	run := &results.Run{
 		Workload: load, Thresholds: thresholds, GivenVolumeSize: int64(v.Size),
 		VolumeType: &results.VolumeType{Name: v.Type.Name},
-		Prediction: &results.Prediction{Demand: model.demand, Formula: model.predictor(), Volume: &speed},
+		Prediction: &results.Prediction{Demand: demand, Formula: model.predictor(), Volume: &speed},
 	}
 	if i := v.Instance; i != nil {
 		run.GivenInstanceType = i.Name

@@ -102,7 +102,10 @@ func EstimateHeadroom(run *results.Run) *Headroom {
 	limit := limitAt(1)
 	if limit != nil {
 		low, high = minGrowth, 1
-	} else if limit = limitAt(maxGrowth); limit == nil {
+	} else {
+		limit = limitAt(maxGrowth)
+	}
+	if limit == nil {
 		return nil
 	}
 	for high > low*precision {

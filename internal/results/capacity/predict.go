@@ -72,6 +72,10 @@ func (c testedCheck) predictDemand(run *results.Run, other serverSizing, isNoLig
 	if measured == nil || other.workload.WaitsForFsync() != c.load.WaitsForFsync() {
 		return d
 	}
+	if fsync := evaluate.SpeedOf(run).Fsync; fsync > 0 && c.load.WaitsForFsync() { // slower fsyncs are shared by more messages
+		c.demand = c.load.DemandOn(fsync)
+		d = other.workload.DemandOn(fsync)
+	}
 	predict := func(observed, before, after float64) float64 {
 		value := results.Extrapolate(observed, before, after)
 		if before > 0 {

@@ -120,9 +120,8 @@ func isAloneOn(run *results.Run, kind system.Backend) bool {
 
 // onPooledBackend returns a copy of run that shares its backend with the other servers, or nil unless it may.
 func onPooledBackend(run *results.Run) []*results.Run {
-	mayShare := func(c CombinedCapacity) bool { return c.Limit != SeparateLimits }
-	hasMoreServers := run.Prediction != nil && run.Together() && lacksServers(run)
-	crowdsPool := hasMoreServers && slices.ContainsFunc(CombinedCapacities(run.Whole()), mayShare)
+	isShared := func(c CombinedCapacity) bool { return c.Limit == SharedLimit }
+	crowdsPool := run.Together() && lacksServers(run) && slices.ContainsFunc(CombinedCapacities(run.Whole()), isShared)
 	if !isAloneOn(run, system.PooledBackend) && !crowdsPool {
 		return nil
 	}

@@ -120,7 +120,8 @@ func (v Verdict) StatusOf(selected func(Finding) bool) results.Status {
 func (v Verdict) WorseThan(other Verdict) []Finding {
 	return slices.DeleteFunc(v.Problems(), func(f Finding) bool {
 		return slices.ContainsFunc(other.Findings, func(known Finding) bool {
-			return sameCheck(f, known) && known.Outcome.Status() >= f.Outcome.Status()
+			hidesValue := known.Outcome == NotMeasured && f.Outcome != NotMeasured
+			return sameCheck(f, known) && !hidesValue && known.Outcome.Status() >= f.Outcome.Status()
 		})
 	})
 }

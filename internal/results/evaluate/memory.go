@@ -92,7 +92,7 @@ func enoughMemory(run *results.Run) []Finding {
 	measured := run.Workload.MemoryNeed(reads.least, writes.least)
 	most := MemoryNeedOf(run)
 
-	load := compareMemory(server, most.LeastSteady, most.Steady, most.Steady)
+	load := compareMemory(server, most.LeastSteady, most.LeastSteady, most.Steady)
 	hasLowGoMemLimit := server.GoMemLimit > 0 && float64(server.GoMemLimit) < most.LeastGoMemLimit()
 	if hasLowGoMemLimit && load.Outcome.Status() <= results.Warn {
 		load = Finding{Rule: RuleMemory, Outcome: Warned, Reason: LowGoMemLimit, Value: new(float64(server.GoMemLimit)), Bound: most.LeastGoMemLimit()}

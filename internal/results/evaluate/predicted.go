@@ -153,6 +153,7 @@ func (p predictor) fromObservation(t profiles.Threshold, observed Finding) Findi
 	case p.formulaExplains(t, observed) && (!p.NoLighter || predicted.IsFault()):
 		return predicted
 	case p.NoLighter:
+		observed.LimitedBy = predicted.LimitedBy
 		return observed
 	}
 	doubt := decision{Finding: observed}

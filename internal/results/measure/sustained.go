@@ -48,13 +48,14 @@ func (r Reading) RateOver(seconds float64) float64 {
 	if r.Saturation == nil {
 		return *r.Value
 	}
+	usual := max(*r.Value, medianRate(r.Saturation.Windows)) // a few slow windows lower the value, but not the rate
 	// The best run of windows is found as in Kadane's algorithm.
 	var excess, highest float64
 	for _, w := range r.Saturation.Windows {
-		excess = max(0, excess+(w.Rate-*r.Value)*w.Seconds)
+		excess = max(0, excess+(w.Rate-usual)*w.Seconds)
 		highest = max(highest, excess)
 	}
-	return *r.Value + highest/seconds
+	return usual + highest/seconds
 }
 
 // RateWindow is a part of a Saturation.
@@ -71,14 +72,15 @@ func (s Saturation) Settled() bool { return s.endsNear(meanRate) }
 
 // EndsLevel is like Settled, but ignores a few windows with another rate. A volume has those when it wins more of a pool for
 // a moment. They distort Rate, but not the low end.
-func (s Saturation) EndsLevel() bool {
-	return s.endsNear(func(windows []RateWindow) float64 {
-		var rates []float64
-		for _, w := range windows {
-			rates = append(rates, w.Rate)
-		}
-		return Median(rates)
-	})
+func (s Saturation) EndsLevel() bool { return s.endsNear(medianRate) }
+
+// medianRate returns the rate of the median window, or 0 if there are none.
+func medianRate(windows []RateWindow) float64 {
+	var rates []float64
+	for _, w := range windows {
+		rates = append(rates, w.Rate)
+	}
+	return Median(rates)
 }
 
 // endsNear reports whether the last window has about the usual rate of the others in the later half.
