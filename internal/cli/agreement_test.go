@@ -197,7 +197,9 @@ func TestPredictionKeepsWhatTheRunObserved(t *testing.T) {
 		code        int
 	}{
 		{slowWriteOnBusyCPUs(t), "--rate 15k", command.ExitInconclusive},
-		{savedRun("released/second/plan"), "--rate 8k", command.ExitFail}, // its trials failed from 4,000 msg/s
+		{savedRun("released/second/plan"), "--rate 8k", command.ExitFail},                      // its trials failed from 4,000 msg/s
+		{savedRun("released/second/plan"), "--rate 8k --cipher aes", command.ExitInconclusive}, // and with other settings
+		{savedRun("released/second/plan"), "--rate 8k --streams 2", command.ExitInconclusive},
 		{inRepository("internal/results/capacity/testdata/plan-with-slow-recovery.json.zst"), "--fail-on warn", command.ExitFail},
 	} {
 		if a := ask(t, "plan", tt.file, tt.flags); a.code != tt.code {
@@ -291,6 +293,26 @@ func TestReportTakesTheMemory(t *testing.T) {
 		_, err := executeRoot(t, "report", savedRun(name), "--memory-limit", "64GiB")
 		if command.ExitCode(err) != command.ExitUsage || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want a usage error with %q", name, err, says)
+		}
+	}
+}
+
+// Streams of unknown size ran as large ones, so their waits say nothing about small ones.
+func TestSmallStoreLiftsTheWorstCaseOfAnUnknownSize(t *testing.T) {
+	plan := []string{"plan", inRepository("docs/samples/check.json.zst"), "--instance-type", "t3.micro", "--threshold", "writeback_wait<60s"}
+	if large := judgementOf(t, plan...); large.Verdict != results.Fail {
+		t.Errorf("with streams of unknown size, got %v, want a failure", large.Verdict)
+	}
+	if small := judgementOf(t, append(plan, "--stored", "20MiB")...); small.code != 0 {
+		t.Errorf("with 20 MiB stored, got %v: %s", small.Verdict, small.Cause)
+	}
+}
+
+// The trials failed with rates to spare, so higher rates are not known to help.
+func TestFixKeepsAnUnexplainedFailure(t *testing.T) {
+	for _, rate := range []string{"8k", "11k", "30k"} {
+		if fix := judgementOf(t, "plan", savedRun("released/second/plan"), "--rate", rate).Fix; !strings.Contains(fix, "backlog stays under") {
+			t.Errorf("at %s msg/s, the fix is %q", rate, fix)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (f *planFlags) answerWhatIf(cmd *cobra.Command, path string, growth results
 	}
 	load := prepared.Run.Workload
 	outlook, err := planreport.NewRequirements(capacity.Request{
-		Workload: load, Thresholds: saved.Run().ThresholdsFor(load, prepared.Run.Thresholds),
+		Workload: load, Thresholds: saved.ThresholdsFor(load, prepared.Run.Thresholds),
 		Growth: growth, Saved: saved, HostMemory: req.Host.UsableMemory(),
 	}, nil)
 	if err != nil {

@@ -31,6 +31,9 @@ type TestedLoad struct {
 	// NoLighter reports that the predicted load asks at least as much of the volume in every way, so that each problem of the
 	// tested load remains. NoHeavier is the opposite. A load with other settings may be neither.
 	NoLighter, NoHeavier bool
+	// LighterExitsZero reports that another trial, which was no heavier than the predicted load, has passed or warned. The limit
+	// of the volume may then lie on either side of that load.
+	LighterExitsZero bool
 }
 
 // Speed is what a volume sustains.

@@ -268,26 +268,6 @@ func (run *Run) Override(thresholds ...profiles.Threshold) error {
 	return nil
 }
 
-// ThresholdsFor returns the thresholds of the run for another load w. others are those that a new check of w would have.
-// The run keeps its own, so that nearly the same load gets nearly the same verdict. It gains the user's, and those whose
-// condition only w meets.
-func (run *Run) ThresholdsFor(w workload.Workload, others []profiles.Threshold) []profiles.Threshold {
-	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
-		return t.When.Holds(run.Workload) && !t.When.Holds(w)
-	})
-	for _, t := range others {
-		isOverridden := slices.ContainsFunc(thresholds, func(own profiles.Threshold) bool { return own.Custom && own.ID() == t.ID() })
-		switch {
-		case slices.Contains(thresholds, t):
-		case t.Custom:
-			thresholds = profiles.Override(thresholds, w.Rate(), t)
-		case !t.When.Holds(run.Workload) && !isOverridden:
-			thresholds = append(thresholds, t)
-		}
-	}
-	return thresholds
-}
-
 // LabelPairs returns labels as name=value, sorted by name.
 func LabelPairs(labels map[string]string) (pairs []string) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {

@@ -155,7 +155,7 @@ func OfPrediction(predicted capacity.Predicted) (p Prediction) {
 		p = Prediction{Problem: r.WorstProblem(), Checks: r.checks(), Situations: r.SituationsPart(r.ProblemRows())}
 	}
 	p.AllChecks = r.allChecksPart()
-	p.Caveats = r.Caveats()
+	p.Caveats = slices.DeleteFunc(r.Caveats(), func(l page.Line) bool { return l.Name == "Recorded" }) // the page has that verdict
 	p.Answer, p.Brief = r.answerLines(p.Problem)
 	p.Answer[0].Value = "Prediction: " + prose.Uncapitalize(p.Answer[0].Value)
 	return p

@@ -181,7 +181,7 @@ func (r Builder) Caveats() (lines page.Lines) {
 	if run.Gate != nil && run.Gate.Status == results.Pass { // any other gate is a problem, and has a row
 		lines.Add("History", r.describeGate())
 	}
-	if recorded := run.Whole().Recording().VerdictBefore(r.Verdict.Status); recorded != nil && run.Prediction == nil {
+	if recorded := run.Whole().Recording().VerdictBefore(r.Verdict.Status); recorded != nil {
 		lines.Add("Recorded", "This run was first saved with the verdict "+prose.StatusLabel(*recorded)+".")
 	}
 	var caveats []string

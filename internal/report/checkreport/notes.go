@@ -66,6 +66,10 @@ func (r Builder) assumed() []string {
 		assumptions = append(assumptions, fmt.Sprintf("the real volume (%s) is empty, and as fast as this one (%s)",
 			page.Size(r.Run.GivenVolumeSize), page.Size(r.Run.Volume.SizeBytes)))
 	}
+	if t := r.Run.KnownType(); t.MeasurementsStand && r.Verdict.Status <= results.Warn && exceedsType(r.Run) {
+		assumptions = append(assumptions, fmt.Sprintf("the volume has the rates that were measured, although %s by itself has only %s",
+			r.Run.DescribeVolumeType(), prose.DescribeRates(capacity.Amounts{IOPS: t.IOPS, Throughput: t.Throughput})))
+	}
 	switch {
 	case !r.Verdict.AssumesSeparateBackends():
 	case r.Verdict.Status == results.Pass:
@@ -80,6 +84,12 @@ func (r Builder) assumed() []string {
 	text := "each server has at least " + memory.Human() + " of memory. Without a cache, gets and KV puts overload " +
 		"this volume: test your own memory with --memory-limit"
 	return append(assumptions, text)
+}
+
+// exceedsType reports whether a volume was clearly faster than its type, as it is with provisioned performance.
+func exceedsType(run *results.Run) bool {
+	t, speed := run.KnownType(), evaluate.SpeedOf(run)
+	return speed.IOPS > workload.Margin*t.IOPS || speed.Throughput > workload.Margin*t.Throughput
 }
 
 const separateBackends = "the servers' volumes do not share a backend"

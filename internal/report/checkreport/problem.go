@@ -115,6 +115,10 @@ func (r Builder) Describe(f evaluate.Finding) Problem {
 		Impact: check.Impact.Of(run, f),
 		Fix:    cause.fix,
 	}
+	if evaluate.LimitedByInstance(run, f) {
+		instance := "the " + strings.TrimSpace(run.KnownType().Instance.Name+" instance")
+		p.Subject = subject{instance, instance}
+	}
 	switch {
 	case f.IsThreshold() && !f.IsFault():
 		p.Claim = doubtAbout(run, f)
@@ -186,6 +190,7 @@ const checkThisLoad = "run a check of this load"
 var reasons = map[evaluate.Reason]explanation{
 	evaluate.RateUncertain:   {fix: "use a longer --duration to measure this volume more exactly"},
 	evaluate.OnlyInWorstCase: {"That is the worst case of the model, and a check often measures much less", checkThisLoad},
+	evaluate.BetweenTrials:   {"That follows from a heavier trial, but a lighter one did not fail", checkThisLoad},
 	evaluate.Unmodeled:       {"The model does not cover that threshold", checkThisLoad},
 	evaluate.Unexplained:     {"That was under the checked load, and the model does not explain it", checkThisLoad},
 	evaluate.UnknownFsync:    {"That depends on the fsync latency, which is not published for this volume type", checkThisLoad},

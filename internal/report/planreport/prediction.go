@@ -47,11 +47,11 @@ func isSolvedBySetting(f evaluate.Finding) bool {
 	return f.Setting() != "" || f.IsFault() && f.IsThreshold() && f.AboutColdStart() && !f.Threshold.Custom
 }
 
-// lastRemedy returns what must change for the load at the end of the period, or "". The requirements already have the volume and
-// the memory for that month, so they only add the settings.
+// lastRemedy returns what must change for the load at the end of the period, or "". A recommendation already has the volume and
+// the memory for that month, so it only adds the settings.
 func (r Requirements) lastRemedy() string {
 	last := r.Forecast.Last
-	if r.Checked != nil {
+	if r.Checked != nil || r.request.Volume.Size > 0 {
 		return checkreport.OfPrediction(last).Problem.Remedy
 	}
 	var fixes []string

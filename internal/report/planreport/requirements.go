@@ -123,20 +123,11 @@ func (r Requirements) summary() Requirements {
 	if r.SizeKnown {
 		return r
 	}
-	if r.Recovery != nil {
+	if r.Recovery != nil && r.Checked == nil {
 		recovery := *r.Recovery
 		recovery.AfterCrash = 0
 		recovery.Pod.FailureThreshold = 0
 		r.Recovery = &recovery
-	}
-	omitRecovery := func(restart *capacity.Restart) {
-		restart.CrashRecovery = 0
-		restart.FailureThreshold = 0
-	}
-	omitRecovery(&r.Restart)
-	r.Volumes = slices.Clone(r.Volumes)
-	for i := range r.Volumes {
-		omitRecovery(&r.Volumes[i].Restart)
 	}
 	r.Demand.Space = 0
 	r.Demand.RecoveryReads = 0
@@ -209,7 +200,7 @@ func (r Requirements) page() page.Page {
 	p.Parts = r.parts()
 	r.addRequirements(&p)
 	r.addAssumptions(&p)
-	fitScreen(&p)
+	r.fitScreen(&p)
 	return p
 }
 
@@ -277,7 +268,7 @@ func (r Requirements) addRequirements(p *page.Page) {
 	// The figures need the room more than the general effects of a problem do, and they say what a better volume takes.
 	p.Answer = withoutLines(p.Answer, "Impact", "Or")
 	var lines page.Lines
-	lines.Add("Usable", r.describeUsable())
+	p.Answer.Add("Usable", r.describeUsable())
 	lines.Add("Required", r.headline())
 	lines.Add("Warning", prose.Sentences(prose.Capitalize(checkreport.UnlimitedGrowthNote(r.Workload))))
 	lines.Add("Warning", r.describeThresholds())
@@ -295,14 +286,16 @@ func withoutLines(lines page.Lines, names ...string) page.Lines {
 	return slices.DeleteFunc(lines, func(l page.Line) bool { return slices.Contains(names, l.Name) })
 }
 
-// fitScreen shortens a text that is too long even with one assumption. The headline and the line Load summarize the cause, and
-// the line Required summarizes the table of needs.
-func fitScreen(p *page.Page) {
-	if p.Height() > checkreport.ScreenHeight {
-		p.Answer = withoutLines(p.Answer, "Cause")
-	}
+// fitScreen shortens a text that is too long even with one assumption. The line Required summarizes the table of needs, and
+// the headline and the line Load summarize the cause of an exceeded threshold.
+func (r Requirements) fitScreen(p *page.Page) {
+	problems := r.Today.Verdict.Problems()
+	isSummarized := len(problems) > 0 && problems[0].IsThreshold() && !r.Today.Verdict.Missing.Any()
 	if p.Height() > checkreport.ScreenHeight {
 		p.Parts[0].Visibility = page.Verbose
+	}
+	if p.Height() > checkreport.ScreenHeight && isSummarized {
+		p.Answer = withoutLines(p.Answer, "Cause")
 	}
 }
 

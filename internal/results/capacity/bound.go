@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 )
 
@@ -20,11 +21,7 @@ func LoadToCheck(w workload.Workload, thresholds []profiles.Threshold) workload.
 	return w.Bound(func(load workload.Workload) []float64 {
 		s := newSizing(load, applyingTo(load, thresholds))
 		r := s.requirements()
-		restart := s.restartOn(volume.IOPS, volume.Throughput)
-		needs := []float64{
-			r.Memory, restart.Startup, restart.CrashRecovery, restart.Warmup.MaxWait, oneIf(load.HasUnboundedStream()),
-			restart.Replacement.Seconds,
-		}
+		needs := append(s.restartTimes(volume), r.Memory, oneIf(load.HasUnboundedStream()))
 		for _, p := range allPurposes {
 			needs = append(needs, r.IOPS.Of(p), r.Throughput.Of(p), inverse(r.FsyncLatency.Of(p)))
 		}
@@ -33,6 +30,20 @@ func LoadToCheck(w workload.Workload, thresholds []profiles.Threshold) workload.
 		}
 		return needs
 	})
+}
+
+// restartTimes returns the seconds of each kind of restart on a volume, for a sizing of one server.
+func (s sizing) restartTimes(volume Amounts) []float64 {
+	server := s.servers[0]
+	throughput := max(1, volume.Throughput) // idle streams may require none
+	clean, _ := server.startSeconds(metrics.Startup, volume.IOPS, volume.Throughput)
+	afterCrash, _ := server.startSeconds(metrics.CrashRecovery, volume.IOPS, volume.Throughput)
+	// A user's threshold may let the sequential load take the whole volume, so the warm-up keeps at least 1 B/s.
+	warmup := server.workload.Warmup(workload.ReadCapacity{Volume: max(1, throughput-server.sequentialLoad())})
+	replacement := server.workload.Replacement(workload.CatchupVolumes{
+		Reads: throughput, Writes: throughput, Utilization: server.demand.Throughput() / throughput, Fsync: s.requiredFsync(),
+	})
+	return []float64{clean, afterCrash, warmup.MaxWait, replacement.Seconds}
 }
 
 func oneIf(holds bool) float64 {

@@ -48,9 +48,12 @@ func (fix Fix) IsEmpty() bool {
 	return !fix.changesSpeed() && fix.Volume.Size == 0 && fix.MemorySettings == MemorySettings{} && !fix.Throttle && fix.Settings == nil
 }
 
+func (fix Fix) raisesRates() bool {
+	return fix.Volume.IOPS+fix.Volume.Throughput+fix.Instance.IOPS+fix.Instance.Throughput > 0
+}
+
 func (fix Fix) changesSpeed() bool {
-	rates := fix.Volume.IOPS + fix.Volume.Throughput + fix.Instance.IOPS + fix.Instance.Throughput + fix.Backend.IOPS + fix.Backend.Throughput
-	return rates > 0 || fix.Volume.FsyncLatency > 0 || fix.Unmodeled != nil
+	return fix.raisesRates() || fix.Volume.FsyncLatency > 0 || fix.Unmodeled != nil
 }
 
 // IsFixable reports whether a Fix can remove a problem of a run.
@@ -63,7 +66,7 @@ func IsFixable(run *results.Run, f evaluate.Finding) bool {
 	case f.AboutColdStart(): // a restart may take too long for the CPUs alone
 		return f.IsFault() && canShorten(run, *f.Threshold)
 	}
-	mayBeShort := slices.Contains([]evaluate.Reason{evaluate.RateUncertain, evaluate.UncountedRequests, evaluate.OnlyInWorstCase}, f.Reason)
+	mayBeShort := slices.Contains([]evaluate.Reason{evaluate.RateUncertain, evaluate.UncountedRequests, evaluate.OnlyInWorstCase, evaluate.BetweenTrials}, f.Reason)
 	return (f.IsFault() || mayBeShort) && evaluate.NeedsFasterVolume(run, f)
 }
 
@@ -78,25 +81,20 @@ func canShorten(run *results.Run, t profiles.Threshold) bool {
 // to allow for those.
 func FixesFor(run *results.Run, v evaluate.Verdict) (least, whole Fix) {
 	all := filter(v.Problems(), func(f evaluate.Finding) bool { return IsFixable(run, f) })
-	worst := filter(all, func(f evaluate.Finding) bool { return f.Outcome.Status() > results.Warn })
-	if len(worst) == 0 {
-		worst = filter(all, func(f evaluate.Finding) bool { return !f.AboutColdStart() })
-	}
-	least = fixFor(run, v, worst)
-	if len(worst) == len(all) && least.Verdict == results.Pass {
-		return least, least
-	}
-	// A cheap change may bring a warning that the run did not get as far as, so the whole one is sized for every threshold.
-	return least, newFixer(run, v, all, profiles.LevelWarn).fix()
-}
+	whole = newFixer(run, v, all, profiles.LevelWarn).fix()
 
-// fixFor returns the change that removes some problems of a verdict, and causes none of the same status.
-func fixFor(run *results.Run, v evaluate.Verdict, problems []evaluate.Finding) Fix {
-	level := profiles.LevelWarn
-	if len(problems) > 0 && problems[0].Outcome.Status() > results.Warn {
-		level = profiles.LevelFail
+	// If requests have queued up, the volume was too busy, even if its utilization only got a warning.
+	hasQueued := slices.ContainsFunc(v.With(evaluate.Failed), func(f evaluate.Finding) bool { return f.Metric() == metrics.Backlog })
+	failures := filter(all, func(f evaluate.Finding) bool {
+		return f.Outcome.Status() > results.Warn || hasQueued && f.Metric().Is(metrics.Utilization)
+	})
+	if len(failures) > 0 {
+		return newFixer(run, v, failures, profiles.LevelFail).fix(), whole
 	}
-	return newFixer(run, v, problems, level).fix()
+	if whileRunning := slices.DeleteFunc(slices.Clone(all), evaluate.Finding.AboutColdStart); len(whileRunning) < len(all) {
+		return newFixer(run, v, whileRunning, profiles.LevelWarn).fix(), whole
+	}
+	return whole, whole
 }
 
 // fixer sizes one Fix.
@@ -148,7 +146,7 @@ func (x fixer) fix() Fix {
 		fix.Volume.Size = math.Ceil(VolumeSize(x.run.Workload)/gib) * gib
 	}
 	changed := x.withVolumeOf(fix)
-	fix.MemorySettings = x.memoryChange(changed, fix.changesSpeed())
+	fix.MemorySettings = x.memoryChange(changed, fix.raisesRates())
 	if fix.MemoryLimit > 0 {
 		changed.Workload.Server.SetMemory(units.Size(fix.MemoryLimit))
 	}
@@ -213,7 +211,8 @@ func (x fixer) speed() (fix Fix) {
 		}
 		isSized := slices.Contains(iops, f.Threshold.String()) || slices.Contains(throughput, f.Threshold.String())
 		needsLatency := fix.Volume.FsyncLatency > 0 && waitsForFsyncs(run, f) && !f.Threshold.Custom
-		followsRates := (iops != nil || throughput != nil) && (f.AboutCapacity() || f.AboutClients()) && !f.Threshold.Custom
+		isQueued := f.AboutClients() && !evaluate.HadRatesToSpare(run)
+		followsRates := (iops != nil || throughput != nil) && (isQueued || f.AboutCapacity() && !f.AboutClients()) && !f.Threshold.Custom
 		if f.Metric() == metrics.Fsync || !isSized && !needsLatency && !followsRates {
 			fix.addUnmodeled(f)
 		}

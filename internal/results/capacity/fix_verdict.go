@@ -35,7 +35,10 @@ func (x fixer) withVolumeOf(fix Fix) *results.Run {
 	if evaluate.IOPSLimitThroughput(&x.run.Recording) {
 		highest = max(highest, speed.IOPS*workload.RequestSize)
 	}
-	speed.BurstThroughput = max(withCredit*highest, evaluate.TopCopySpeed(x.run, withCredit))
+	speed.BurstThroughput = evaluate.TopCopySpeed(x.run, 1)
+	if fix.raisesRates() {
+		speed.BurstThroughput = max(withCredit*highest, evaluate.TopCopySpeed(x.run, withCredit))
+	}
 	if x.run.Prediction == nil {
 		changed.Prediction = newTestedRun(x.run).with(x.run.Workload, x.run.Thresholds).Volumes[0].Prediction
 	}
@@ -55,14 +58,14 @@ func (x fixer) withVolumeOf(fix Fix) *results.Run {
 
 // memoryChange returns the settings that must change on the volume of changed. A faster volume takes more memory, so the
 // user's limit may not suffice there although it does now.
-func (x fixer) memoryChange(changed *results.Run, isNewVolume bool) (change MemorySettings) {
+func (x fixer) memoryChange(changed *results.Run, isFaster bool) (change MemorySettings) {
 	server := changed.Workload.Server
 	m := memoryOn(changed)
-	if isNewVolume {
+	if isFaster {
 		m = memoryFor(server, evaluate.MemoryNeedOf(changed))
 	}
 	switch {
-	case server.HasMemoryLimit() && m.MemoryLimit > float64(server.Memory) && (isNewVolume || x.has(evaluate.RuleMemory)):
+	case server.HasMemoryLimit() && m.MemoryLimit > float64(server.Memory) && (isFaster || x.has(evaluate.RuleMemory)):
 		return m
 	case x.has(evaluate.RuleMemory), x.level == profiles.LevelWarn && evaluate.Run(changed).Has(evaluate.RuleMemory):
 		return MemorySettings{GoMemLimit: m.GoMemLimit}

@@ -69,6 +69,7 @@ func (v GivenVolume) runWith(load workload.Workload, thresholds []profiles.Thres
 		VolumeType: &results.VolumeType{Name: v.Type.Name},
 		Prediction: &results.Prediction{Demand: demand, Formula: model.predictor(), Volume: &speed},
 	}
+	run.Omitted = profiles.Omitted(thresholds, run.BuiltInThresholds())
 	if i := v.Instance; i != nil {
 		run.GivenInstanceType = i.Name
 		run.VolumeType.Instance = &results.InstanceBaseline{Name: i.Name, IOPS: i.IOPS, Throughput: i.Throughput}

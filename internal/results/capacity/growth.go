@@ -72,9 +72,10 @@ func ForecastOfPlan(plan *results.Plan, v evaluate.Verdict, limits *LoadLimits) 
 		return nil
 	}
 	check := &plan.Check
+	saved := SavedPlan(plan, v, limits)
 	r := Request{
-		Workload: check.Workload, Thresholds: check.Thresholds, Growth: plan.Growth, HostMemory: check.Host.UsableMemory(),
-		Saved: SavedPlan(plan, v, limits),
+		Workload: check.Workload, Thresholds: saved.ThresholdsFor(check.Workload, check.BuiltInThresholds()),
+		Growth: plan.Growth, HostMemory: check.Host.UsableMemory(), Saved: saved,
 	}
 	return r.forecast(r.Saved.Predict(r.Workload, r.Thresholds), r.Saved.Predict)
 }

@@ -78,7 +78,7 @@ func TestClusterStates(t *testing.T) {
 		t.Errorf("all up: %+v, one removed: %+v; want 12 of the 60 replicas, and then at least 15", c.AllUp, c.OneRemoved)
 	}
 	const stored = 12.0 / 20 * 5000 * (2048 + 64) * 7 * 86400
-	got := capacity.RestartOn(server, 1e6, load+100e6).Replacement
+	got := server.Replacement(workload.CatchupVolumes{Reads: load + 100e6, Writes: load + 100e6, Utilization: load / (load + 100e6)})
 	if math.Abs(got.Seconds/(stored/100e6)-1) > 0.001 {
 		t.Errorf("a replacement takes %v s, want %v", got.Seconds, stored/100e6)
 	}

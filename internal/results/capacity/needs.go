@@ -63,8 +63,6 @@ const (
 type purposeEntry struct {
 	// name stands for the purpose in the tables of reports.
 	name string
-	// basis says what sets the amount if no threshold does.
-	basis string
 	// tolerated are the levels of the built-in thresholds that the requirements need not meet. It is for a rare event,
 	// which costs less to accept than to prevent with a faster volume.
 	tolerated []profiles.Level
@@ -79,8 +77,8 @@ var (
 )
 
 var purposes = map[Purpose]purposeEntry{
-	ForSteadyLoad:   {name: "steady load", basis: "no backlog", reason: describeSteadyNeed},
-	ForSerialFsyncs: {name: "serial fsyncs", basis: "no backlog", reason: describeSerialFsyncs},
+	ForSteadyLoad:   {name: "steady load", reason: describeSteadyNeed},
+	ForSerialFsyncs: {name: "serial fsyncs", reason: describeSerialFsyncs},
 	ForPublishRate: {
 		name: "publish rate",
 		reason: func(n DecidingNeed) string {
@@ -114,7 +112,7 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForThroughput: {
-		name: "throughput", basis: "256 KiB each, and small writes",
+		name:   "throughput",
 		reason: func(DecidingNeed) string { return "the required throughput in requests of 256 KiB, plus small writes" },
 	},
 	ForBlockLoad: {
@@ -124,7 +122,7 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForRandomReads: {
-		name: "random reads", basis: "no backlog",
+		name: "random reads",
 		reason: func(n DecidingNeed) string {
 			return fmt.Sprintf("with gets and KV puts that miss the cache, the load is %s. "+
 				"A stream reads one block at a time, so it cannot use all of a volume", n.demand())
@@ -163,7 +161,7 @@ var purposes = map[Purpose]purposeEntry{
 		},
 	},
 	ForBacklog: {
-		name: "queue backlog", basis: "consumers fall behind",
+		name: "queue backlog",
 		reason: func(n DecidingNeed) string {
 			return n.demand() + " for the load, plus writing and reading back every message if consumers fall behind"
 		},
@@ -185,20 +183,17 @@ var purposes = map[Purpose]purposeEntry{
 		reason: func(n DecidingNeed) string { return "after a reboot, gets and KV puts must be answered " + n.within() },
 	},
 	ForStore: {
-		name: "store", basis: "the stored size, and overhead",
+		name:   "store",
 		reason: func(n DecidingNeed) string { return n.demand() + " stored; " + describeSpaceOverhead(n) },
 	},
 	ForReservation: {
-		name: "max_bytes", basis: "the server reserves it",
+		name:   "max_bytes",
 		reason: func(n DecidingNeed) string { return n.demand() + " reserved; " + describeSpaceOverhead(n) },
 	},
 }
 
 // Name returns the words that stand for p in the tables of reports.
 func (p Purpose) Name() string { return purposes[p].name }
-
-// Basis returns what sets the amount of a need for p if no threshold does.
-func (p Purpose) Basis() string { return purposes[p].basis }
 
 // mustMeet reports whether the need for p must be large enough to meet t. It must meet every threshold that the user
 // has set, and the built-in ones that p does not tolerate.

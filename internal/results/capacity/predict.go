@@ -11,6 +11,7 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/upstream"
 )
 
 // Predicted is the verdict of a load that need not have run.
@@ -32,11 +33,13 @@ type testedCheck struct {
 	load    workload.Workload
 	demand  workload.Demand
 	formula results.Formula
+	// lighterExitsZero is as in results.TestedLoad.
+	lighterExitsZero bool
 }
 
 func newTestedCheck(check *results.Check) testedCheck {
 	model := modelOf(check.Volumes[0].Workload)
-	return testedCheck{check, model.workload, model.demand, model.predictor()}
+	return testedCheck{Check: check, load: model.workload, demand: model.demand, formula: model.predictor()}
 }
 
 // newTestedRun is newTestedCheck for one of the volumes of a check.
@@ -60,7 +63,10 @@ func (c testedCheck) with(load workload.Workload, thresholds []profiles.Threshol
 
 // comparedWith returns the tested load, and how another one compares with it.
 func (c testedCheck) comparedWith(load workload.Workload) results.TestedLoad {
-	return results.TestedLoad{Workload: c.load, Formula: c.formula, NoLighter: covers(load, c.load), NoHeavier: covers(c.load, load)}
+	return results.TestedLoad{
+		Workload: c.load, Formula: c.formula,
+		NoLighter: covers(load, c.load), NoHeavier: covers(c.load, load), LighterExitsZero: c.lighterExitsZero,
+	}
 }
 
 // predictDemand returns the demand of another load on the volume of a run. Where the run has measured more than the formula
@@ -115,8 +121,13 @@ func splitLoad(w workload.Workload) (amounts []float64, rest workload.Workload) 
 	rest.Servers = w.ServerCount()
 	amounts = []float64{w.RandomReadThroughput()} // less memory raises it
 	for _, g := range w.Whole().Streams {
-		size, _ := g.FullSize() // 0 for streams without limits
-		amounts = append(amounts, g.Rate, g.GetRate, g.EraseRate, float64(g.Size), float64(size), float64(g.EffectiveKeys()))
+		// Streams of unknown size take no known space, but run as large ones, which read their old blocks from the volume.
+		size, known := g.FullSize()
+		whileRunning := max(float64(2*g.Count)*upstream.LargeBlock, g.KeptBytes(workload.WritebackAge))
+		if known {
+			whileRunning = min(whileRunning, float64(size))
+		}
+		amounts = append(amounts, g.Rate, g.GetRate, g.EraseRate, float64(g.Size), float64(size), whileRunning, float64(g.EffectiveKeys()))
 		other := workload.StreamGroup{Count: g.Count, Replicas: g.Replicas, AtomicBatch: g.AtomicBatch, Config: g.Config}
 		for _, c := range g.Consumers {
 			if c.Count > 0 {
@@ -168,6 +179,37 @@ func SavedPlan(plan *results.Plan, v evaluate.Verdict, limits *LoadLimits) *Save
 // Run returns the first run of the saved check, which has its load and its thresholds.
 func (s *Saved) Run() *results.Run { return s.check.Volumes[0] }
 
+// ThresholdsFor returns the thresholds for another load w. others are those that a new check of w would have.
+//
+// The run keeps its own, so that nearly the same load gets nearly the same verdict. It gains the user's, those whose
+// condition only w meets, and those of later releases that its own load meets.
+func (s *Saved) ThresholdsFor(w workload.Workload, others []profiles.Threshold) []profiles.Threshold {
+	run := s.Run()
+	thresholds := slices.DeleteFunc(slices.Clone(run.Thresholds), func(t profiles.Threshold) bool {
+		return t.When.Holds(run.Workload) && !t.When.Holds(w)
+	})
+	for _, t := range others {
+		hasStatistic := func(own profiles.Threshold) bool { return own.HasID(t.ID()) }
+		isOverridden := slices.ContainsFunc(thresholds, func(own profiles.Threshold) bool { return own.Custom && hasStatistic(own) })
+		isNewer := t.Metric.Is(metrics.Derived) && !slices.ContainsFunc(run.Thresholds, hasStatistic)
+		switch {
+		case slices.Contains(thresholds, t):
+		case t.Custom:
+			thresholds = profiles.Override(thresholds, w.Rate(), t)
+		case isOverridden:
+		case !t.When.Holds(run.Workload), isNewer && s.meets(t):
+			thresholds = append(thresholds, t)
+		}
+	}
+	return thresholds
+}
+
+// meets reports whether the saved check would keep its verdict with one more threshold.
+func (s *Saved) meets(t profiles.Threshold) bool {
+	extended := s.check.Changed(func(run *results.Run) { run.Thresholds = append(slices.Clip(run.Thresholds), t) })
+	return len(evaluate.OfCheck(extended).Verdict.WorseThan(s.verdict)) == 0
+}
+
 // Predict returns the verdict of a load on the saved volumes. The load of the check gets the verdict of the file.
 func (s *Saved) Predict(load workload.Workload, thresholds []profiles.Threshold) Predicted {
 	ofCheck := s.check.comparedWith(load)
@@ -201,13 +243,17 @@ func (s *Saved) predictFromNearest(load workload.Workload, thresholds []profiles
 }
 
 // nearest returns the loads that say most about another one. Those are the worst trial that was no heavier, and the next
-// heavier one. The check stands in if no trial is comparable.
+// heavier one. If other settings make no trial comparable, they are the check and the worst trial that had no higher rate.
 func (s *Saved) nearest(load workload.Workload) (starts []testedCheck) {
-	var below, above *savedTrial
+	var below, above, slower *savedTrial
 	for i, t := range s.trials {
 		c := t.comparedWith(load)
 		if c.NoLighter && (below == nil || t.status >= below.status) {
 			below = &s.trials[i]
+		}
+		isSlower := t.load.Whole().Rate() <= load.Whole().Rate()
+		if isSlower && t.status != results.Pass && (slower == nil || t.status >= slower.status) {
+			slower = &s.trials[i]
 		}
 		if c.NoHeavier && above == nil {
 			above = &s.trials[i]
@@ -219,10 +265,15 @@ func (s *Saved) nearest(load workload.Workload) (starts []testedCheck) {
 		starts = append(starts, below.testedCheck)
 	}
 	if above != nil {
-		starts = append(starts, above.testedCheck)
+		heavier := above.testedCheck
+		heavier.lighterExitsZero = len(starts) > 0 && below.status <= results.Warn
+		starts = append(starts, heavier)
 	}
 	if starts == nil {
-		return []testedCheck{s.check}
+		starts = append(starts, s.check)
+	}
+	if slower != nil && slower != below && above == nil {
+		starts = append(starts, slower.testedCheck)
 	}
 	return starts
 }

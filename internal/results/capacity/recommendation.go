@@ -15,13 +15,11 @@ import (
 	"storebench/internal/text/units"
 )
 
-// Recommendation is the requirements of a workload, the cloud volumes that meet them, and what follows for a restart.
+// Recommendation is the requirements of a workload, and the cloud volumes that meet them.
 type Recommendation struct {
 	Requirements
 	// SizeKnown reports whether the size of every stream is known.
 	SizeKnown bool `json:"size_known"`
-	// Restart is the restart on a volume with exactly the required IOPS and throughput.
-	Restart Restart `json:"restart"`
 	// Instance is set if the user has named the type of the servers' machines.
 	Instance *InstanceFit `json:"instance,omitempty"`
 	// Volumes has each volume type, by vendor. With an Instance, it has only those of its vendor.
@@ -56,9 +54,8 @@ type Volume struct {
 	IOPS       float64 `json:"iops,omitempty"`
 	Throughput float64 `json:"throughput,omitempty"` // bytes per second
 	// These report whether IOPS and Throughput must be provisioned. Otherwise they come with the volume.
-	ProvisionIOPS       bool    `json:"order_iops,omitempty"`
-	ProvisionThroughput bool    `json:"order_throughput,omitempty"`
-	Restart             Restart `json:"restart,omitzero"`
+	ProvisionIOPS       bool `json:"order_iops,omitempty"`
+	ProvisionThroughput bool `json:"order_throughput,omitempty"`
 
 	limits volumetype.Limits
 	// preference and upgradeOf are those of the volumetype.Type.
@@ -82,13 +79,12 @@ func (o Recommendation) With(fits ...Fit) []Volume {
 	return slices.DeleteFunc(slices.Clone(o.Volumes), func(v Volume) bool { return !slices.Contains(fits, v.Fit) })
 }
 
-// First returns the first recommended volume. If there is none, it returns one without a name that has just the
-// required amounts.
+// First returns the first recommended volume. If there is none, it returns the zero value.
 func (o Recommendation) First() Volume {
 	if recommended := o.With(Recommended); len(recommended) > 0 {
 		return recommended[0]
 	}
-	return Volume{Restart: o.Restart}
+	return Volume{}
 }
 
 // firstVolume returns the type and the size of First.
@@ -124,9 +120,8 @@ func (s sizing) recommend(instance *volumetype.Instance) Recommendation {
 	if instance != nil {
 		need := s.requiredIO(recommendation.Requirements)
 		recommendation.Instance = &InstanceFit{Instance: *instance, Shortfall: instance.Limits().Shortfall(need)}
-		recommendation.Volumes = s.attach(recommendation.Volumes, instance, need)
+		recommendation.Volumes = attach(recommendation.Volumes, instance, need)
 	}
-	recommendation.Restart = s.restartOn(recommendation.IOPS.Required, recommendation.Throughput.Required)
 	for _, t := range s.thresholds {
 		if t.Custom && !s.canSizeFor(t) {
 			recommendation.Unmodeled = append(recommendation.Unmodeled, t)
@@ -166,7 +161,7 @@ func (s sizing) checkReplacementGoals() error {
 		if !s.workload.Catchup().SizeKnown {
 			return fmt.Errorf("threshold %q needs the size of the streams: set their limits, or use --stored", t)
 		}
-		if least := s.workload.LeastReplacementSeconds(s.fsyncSeconds()); !t.Passes(least) {
+		if least := s.workload.LeastReplacementSeconds(s.requiredFsync()); !t.Passes(least) {
 			return fmt.Errorf("no volume can meet %q: with two CPUs, the copy takes about %s at any throughput. "+
 				"Allow well over that, or store less on each server", t, roundUpDuration(least))
 		}
@@ -291,20 +286,17 @@ func (s sizing) volume(t volumetype.Type, required Requirements, size int64) Vol
 	v.ProvisionIOPS = slices.Contains(t.Provisioned, volumetype.IOPS)
 	v.ProvisionThroughput = slices.Contains(t.Provisioned, volumetype.Throughput)
 	v.limits = limits
-	v.Restart = s.restartOn(limits.Reads.Sustained, v.Throughput)
 	return v
 }
 
-// attach returns the volumes that an instance can have, each with what it offers there.
-func (s sizing) attach(volumes []Volume, instance *volumetype.Instance, need volumetype.IORates) []Volume {
+// attach returns the volumes of the vendor of an instance, and marks those that it makes insufficient.
+func attach(volumes []Volume, instance *volumetype.Instance, need volumetype.IORates) []Volume {
 	volumes = slices.DeleteFunc(volumes, func(v Volume) bool { return v.Vendor != instance.Vendor })
 	for i, v := range volumes {
 		if v.Fit == Insufficient {
 			continue
 		}
-		limits := v.limits.On(*instance)
-		v.Restart = s.restartOn(limits.Reads.Sustained, limits.Throughput.Sustained)
-		if shortfall := limits.Shortfall(need); shortfall != nil {
+		if shortfall := v.limits.On(*instance).Shortfall(need); shortfall != nil {
 			v = v.lacking(*shortfall)
 			v.LimitedByInstance = true
 		}

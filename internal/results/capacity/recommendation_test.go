@@ -95,14 +95,18 @@ func TestRestartDoesNotDecide(t *testing.T) {
 
 // gp3 reads 658 GB in 5,020 s. The CPUs add 448 s, or 3,800 s with ChaCha20.
 func TestCrashRecovery(t *testing.T) {
-	for cipher, want := range map[string]capacity.Restart{
-		workload.CipherNone:   {CrashRecovery: 5470, FailureThreshold: 1100},
-		workload.CipherChaCha: {CrashRecovery: 8820, FailureThreshold: 1800},
-	} {
+	for cipher, want := range map[string]struct {
+		seconds          float64
+		failureThreshold int64
+	}{workload.CipherNone: {5470, 1100}, workload.CipherChaCha: {8820, 1800}} {
 		w := weekOfMessages()
 		w.Server.Cipher = cipher
-		got := mustRecommend(t, w).With(capacity.Recommended)[0].Restart
-		if units.RoundSignificant(got.CrashRecovery, 3) != want.CrashRecovery || got.FailureThreshold != want.FailureThreshold {
+		outlook, err := capacity.NewOutlook(capacity.Request{Workload: w, Thresholds: profiles.ForVolume(w)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := outlook.Recovery
+		if units.RoundSignificant(got.AfterCrash, 3) != want.seconds || got.Pod.FailureThreshold != want.failureThreshold {
 			t.Errorf("cipher %s: got %+v, want %+v", cipher, got, want)
 		}
 	}
@@ -125,14 +129,18 @@ func TestRestartThresholdOfTheUser(t *testing.T) {
 		if got := recommendation.With(capacity.Recommended)[0].Name; got != tt.aws || recommendation.Unmodeled != nil {
 			t.Errorf("%s: got %s and unmodeled thresholds %v, want %s", tt.threshold, got, recommendation.Unmodeled, tt.aws)
 		}
-		minimal := capacity.Volume{Name: "minimum", Restart: recommendation.Restart}
+		minimal := capacity.Volume{Name: "minimum", IOPS: recommendation.IOPS.Required, Throughput: recommendation.Throughput.Required}
 		threshold := runtest.Threshold(t, tt.threshold, profiles.LevelFail)
-		for _, v := range append(recommendation.Volumes, minimal) {
+		for _, v := range append(recommendation.With(capacity.Recommended, capacity.Alternative, capacity.Oversized), minimal) {
+			restart := capacity.RestartOn(tt.workload, v.IOPS, v.Throughput)
+			demand := tt.workload.Demand()
+			spare := v.Throughput - demand.Throughput() + demand.RandomReads
 			seconds := map[metrics.Metric]float64{
-				metrics.Startup: v.Restart.Startup, metrics.CrashRecovery: v.Restart.CrashRecovery, metrics.WarmupWait: v.Restart.Warmup.MaxWait,
+				metrics.Startup: restart.Startup, metrics.CrashRecovery: restart.CrashRecovery,
+				metrics.WarmupWait: tt.workload.Warmup(workload.ReadCapacity{Volume: spare}).MaxWait,
 			}
 			if !threshold.Passes(seconds[threshold.Metric]) {
-				t.Errorf("%s misses %s: %+v", v.Name, tt.threshold, v.Restart)
+				t.Errorf("%s misses %s: %+v", v.Name, tt.threshold, seconds)
 			}
 		}
 	}

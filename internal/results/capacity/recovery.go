@@ -54,7 +54,7 @@ func RecoveryOf(check *results.Check) *Recovery {
 	run := check.Volumes[0]
 	s := newSizing(run.Workload, run.Thresholds)
 	if r.Start == 0 { // the run has ended before that step
-		modeled := s.restartOn(iops, throughput)
+		modeled := RestartOn(run.Workload, iops, throughput)
 		r.AfterCrash = modeled.CrashRecovery
 		longestStart = max(longestStart, modeled.Startup, modeled.CrashRecovery)
 	}

@@ -205,7 +205,7 @@ func TestSmallWorkload(t *testing.T) {
 		{Count: 1, Rate: 10, Size: 200, Replicas: 1, Consumers: []workload.ConsumerGroup{{Count: 1}}},
 	}}
 	r := mustRecommend(t, w)
-	if r.IOPS.Required > 60 || r.Throughput.Required > 12e6 || r.Size.Required != 0 || r.Restart.CrashRecovery != 0 {
+	if r.IOPS.Required > 60 || r.Throughput.Required > 12e6 || r.Size.Required != 0 || capacity.RestartOn(w, 3000, 125e6).CrashRecovery != 0 {
 		t.Errorf("got %+v, want at most 60 IOPS and 12 MB/s, and an unknown size", r)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
 	"storebench/internal/text/units"
 )
@@ -40,51 +39,28 @@ const (
 	restartCPUs = 2
 )
 
-// Restart is how long a server takes to start on a volume without burst credit, in seconds.
-type Restart struct {
-	// Startup is after a clean stop.
-	Startup float64 `json:"startup_seconds"`
-	// CrashRecovery is the worst case, in which every stream had a write just before the crash and is read in
-	// full. It covers only the streams of known size, and is 0 if there are none.
-	CrashRecovery float64 `json:"crash_recovery_seconds,omitempty"`
-	// Replacement is the start with an empty store.
-	Replacement workload.Replacement `json:"replacement"`
-	// FailureThreshold is the setting of a startup probe that allows for all of these, or 0 if CrashRecovery is 0.
-	FailureThreshold int64 `json:"failure_threshold,omitempty"`
-	// Warmup is zero without gets and KV puts.
-	Warmup workload.Warmup `json:"warmup,omitzero"`
-}
-
 // startupPurposes has the purpose of each metric that times a start.
 var startupPurposes = map[metrics.Metric]Purpose{
 	metrics.Startup:       ForStartup,
 	metrics.CrashRecovery: ForCrashRecovery,
 }
 
-// RestartOn returns the restart of a server on a volume with the given IOPS and bytes per second.
-func RestartOn(w workload.Workload, iops, throughput float64) Restart {
-	return newSizing(w, nil).restartOn(iops, throughput)
+// Restart is how long a server takes to start, in seconds.
+type Restart struct {
+	// Startup is after a clean stop.
+	Startup float64
+	// CrashRecovery is the worst case, in which every stream had a write just before the crash and is read in
+	// full. It covers only the streams of known size, and is 0 if there are none.
+	CrashRecovery float64
 }
 
-// restartOn returns the slowest restart of any server on a volume with the given IOPS and bytes per second.
-func (s sizing) restartOn(iops, throughput float64) (r Restart) {
-	for _, server := range s.servers {
+// RestartOn returns the slowest restart of any server on a volume with the given IOPS and bytes per second.
+func RestartOn(w workload.Workload, iops, throughput float64) (r Restart) {
+	for _, server := range newSizing(w, nil).servers {
 		clean, _ := server.startSeconds(metrics.Startup, iops, throughput)
 		afterCrash, _ := server.startSeconds(metrics.CrashRecovery, iops, throughput) // 0 if no size is known
 		r.Startup = max(r.Startup, clean)
 		r.CrashRecovery = max(r.CrashRecovery, afterCrash)
-		if server.workload.HasRandomReads() {
-			// A user's threshold may let the sequential load take the whole volume, so keep at least 1 B/s.
-			spare := max(1, throughput-server.sequentialLoad())
-			warmup := server.workload.Warmup(workload.ReadCapacity{Volume: spare})
-			r.Warmup.Bytes = max(r.Warmup.Bytes, warmup.Bytes)
-			r.Warmup.Seconds = max(r.Warmup.Seconds, warmup.Seconds)
-			r.Warmup.MaxWait = max(r.Warmup.MaxWait, warmup.MaxWait)
-		}
-	}
-	r.Replacement = s.workload.Replacement(s.catchupVolumes(throughput))
-	if r.CrashRecovery > 0 {
-		r.FailureThreshold = evaluate.FailureThreshold(r.longestStart())
 	}
 	return r
 }
@@ -109,30 +85,10 @@ func (s serverSizing) startSeconds(metric metrics.Metric, iops, throughput float
 	return seconds, true
 }
 
-// longestStart returns the most seconds for which a server fails its startup probe.
-func (r Restart) longestStart() float64 {
-	return max(r.Startup, r.CrashRecovery, r.Replacement.Seconds)
-}
-
-// catchupVolumes returns separate volumes that read and write some bytes per second, under the load of the busiest server.
-func (s sizing) catchupVolumes(throughput float64) workload.CatchupVolumes {
-	load := s.most(func(server serverSizing) float64 { return server.demand.Throughput() })
-	throughput = max(1, throughput) // idle streams may require none
-	return workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Fsync: s.fsyncSeconds()}
-}
-
 // requiredFsync returns the latency of a typical fsync, or a lower one if the requirements ask for that.
 func (s sizing) requiredFsync() float64 {
 	rate := s.most(func(server serverSizing) float64 { return strictest(server.needs()[volumetype.FsyncLatency]).Required })
 	return min(workload.TypicalFsyncSeconds, 1/rate)
-}
-
-// fsyncSeconds is requiredFsync if messages wait for fsyncs. Otherwise the latency does not matter to a copy.
-func (s sizing) fsyncSeconds() float64 {
-	if !s.workload.WaitsForFsync() {
-		return workload.TypicalFsyncSeconds
-	}
-	return s.requiredFsync()
 }
 
 // startupWork returns the I/O of metrics.Startup or metrics.CrashRecovery.

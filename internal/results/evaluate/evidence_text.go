@@ -87,7 +87,7 @@ func hasOrSustains(run *results.Run, f Finding) string {
 	if slices.ContainsFunc(f.Uses, Use.ofOneStream) {
 		return "a stream, which loads one block at a time, reaches"
 	}
-	if limitedByInstance(run, f) {
+	if LimitedByInstance(run, f) {
 		return "without burst credits, this " + run.KnownType().Instance.Name + " instance sustains"
 	}
 	if f.Reason == LimitedByType {
@@ -109,7 +109,7 @@ func becauseOfIOPS(run *results.Run, f Finding) string {
 
 func startupEvidence(run *results.Run, f Finding) string {
 	startup := StartupOf(run, f.Metric())
-	return fmt.Sprintf("It takes %s, of which the CPUs alone need %s",
+	return fmt.Sprintf("The start takes %s, of which the CPUs alone need %s",
 		units.FormatElapsed(startup.Seconds), units.FormatElapsed(startup.Cached))
 }
 

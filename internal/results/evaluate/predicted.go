@@ -20,10 +20,11 @@ import (
 
 // The reasons of a threshold in a prediction.
 const (
-	Unmodeled       Reason = "unmodeled"     // the model has no value for the statistic
-	Unexplained     Reason = "unexplained"   // the tested load exceeded the threshold, and the model does not show why
-	OnlyInWorstCase Reason = "worst-case"    // the model has only a worst case, and that exceeds the threshold
-	UnknownFsync    Reason = "unknown-fsync" // the value depends on an fsync latency that is not published
+	Unmodeled       Reason = "unmodeled"      // the model has no value for the statistic
+	Unexplained     Reason = "unexplained"    // the tested load exceeded the threshold, and the model does not show why
+	OnlyInWorstCase Reason = "worst-case"     // the model has only a worst case, and that exceeds the threshold
+	BetweenTrials   Reason = "between-trials" // a lighter trial was within the threshold, and a heavier one may not have been
+	UnknownFsync    Reason = "unknown-fsync"  // the value depends on an fsync latency that is not published
 )
 
 // hasGivenSpeed reports whether a run stands for a volume that was not measured.
@@ -62,10 +63,16 @@ func predictedFindings(run *results.Run) (findings []Finding) {
 	if wasMeasured(run) {
 		p.TestedLoad = *run.Prediction.Tested
 		p.observed.Findings = knownFindings(testedRun(run))
-		p.overload = p.observed.StatusOf(func(f Finding) bool { return f.IsFault() && f.AboutShortage() && !f.AboutReplacement() })
+		p.overload = p.observed.StatusOf(showsShortage)
 	}
 	for _, t := range thresholdsOf(run) {
 		findings = append(findings, p.applyThreshold(t)...)
+	}
+	for i, f := range findings {
+		if p.LighterExitsZero && f.Outcome == Failed && DependsOnLoad(run, f) {
+			findings[i].Outcome = Inconclusive
+			findings[i].Reason = BetweenTrials
+		}
 	}
 	for _, f := range p.observed.Findings {
 		if !f.IsThreshold() && p.stillHolds(f) {
@@ -73,6 +80,16 @@ func predictedFindings(run *results.Run) (findings []Finding) {
 		}
 	}
 	return applyRules(run, findings, func(c Check) bool { return c.ofWorkload })
+}
+
+// showsShortage reports whether f shows that the volume's rates are too low for the steady load.
+func showsShortage(f Finding) bool { return f.IsFault() && f.AboutShortage() && !f.AboutReplacement() }
+
+// HadRatesToSpare reports whether the load that was measured for a run caused no shortage. Higher rates are then not known to
+// remove its latencies, whatever another load needs.
+func HadRatesToSpare(run *results.Run) bool {
+	tested := testedRun(run)
+	return wasMeasured(run) && !slices.ContainsFunc(applyThresholds(tested, thresholdsOf(tested)...), showsShortage)
 }
 
 // stillHolds reports whether the finding of an incident or a rule also applies to the predicted load.

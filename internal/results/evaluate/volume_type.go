@@ -59,8 +59,8 @@ func RateLimitsOf(run *results.Run, metric metrics.Metric) (ofVolume, ofInstance
 	return SustainedCapacityOf(&unlimited, metric).Value, ofInstance
 }
 
-// limitedByInstance reports whether the capacity behind a finding is what the type of the run's instance sustains.
-func limitedByInstance(run *results.Run, f Finding) bool {
+// LimitedByInstance reports whether the capacity behind a finding is what the type of the run's instance sustains.
+func LimitedByInstance(run *results.Run, f Finding) bool {
 	metric := metrics.WriteThroughput
 	if f.Metric() == metrics.IOPSUtilization || f.Metric() == metrics.WriteIOPS {
 		metric = metrics.WriteIOPS
