@@ -83,7 +83,8 @@ func TestWhatIf(t *testing.T) {
 		{"corpus/noop-fsync", "--rate 1", command.ExitInconclusive, "ignore fsync"},
 		{"corpus/fsync-15ms", "--rate 10 --fail-on warn", command.ExitFail, "slow fsyncs"},
 		{"verdicts/unknown-type", "--rate 900", command.ExitInconclusive, "--volume-type"},
-		{"verdicts/unknown-type", "--rate 10", command.ExitPass, "PASS Prediction"}, // any type sustains that
+		{"verdicts/unknown-type", "--rate 10 --replicas 1", command.ExitPass, "Prediction"}, // any type sustains that
+		{"verdicts/unknown-type", "--rate 10", command.ExitInconclusive, "--instance-type"}, // but not a replacement
 		{"released/bench", "", command.ExitUsage, "has not measured the capacity"},
 		{"released/cluster", "", command.ExitUsage, "has not measured the capacity"},
 		{"check", "--duration 1m", command.ExitUsage, "no effect with a saved run"},

@@ -4,6 +4,7 @@ package capacity
 
 import (
 	"cmp"
+	"slices"
 
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/workload"
@@ -55,11 +56,14 @@ func (v GivenVolume) runWith(load workload.Workload, thresholds []profiles.Thres
 		BurstThroughput: limits.Throughput.OneMinuteRate(),
 		Fsync:           cmp.Or(v.Type.FsyncLatency.Seconds(), v.Type.MinFsyncLatency()), FsyncUnknown: v.Type.FsyncLatency == 0,
 	}
+	model := modelOf(load)
 	if v.Type.Name == "" {
-		speed.Fsync = newSizing(load, thresholds).requiredFsync()
+		speed.Fsync = workload.TypicalFsyncSeconds
 		speed.FsyncUnknown = false
 	}
-	model := modelOf(load)
+	if v.Type.Name == "" && (len(model.fsyncFormulas()) > 0 || slices.ContainsFunc(thresholds, limitsFsyncLatency)) {
+		speed.Fsync = newSizing(load, thresholds).requiredFsync()
+	}
 	demand := model.demand
 	if v.Type.FsyncLatency > 0 && load.WaitsForFsync() {
 		demand = load.DemandOn(speed.Fsync)

@@ -107,6 +107,7 @@ func (r Request) forecast(today Predicted, predict predictor) *Forecast {
 	_ = workers.Wait() // no worker fails
 	f.Last = verdicts[f.Months]
 
+	later := map[int]evaluate.Verdict{} // both searches try mostly the same months
 	// first returns the first month that has a problem of some kind.
 	first := func(problemsOf func(evaluate.Verdict) []evaluate.Finding) *RunOut {
 		for month, p := range verdicts {
@@ -124,7 +125,10 @@ func (r Request) forecast(today Predicted, predict predictor) *Forecast {
 			if f.FactorIn(month) > maxGrowth {
 				return true
 			}
-			out := runOut(month, predictIn(month).Verdict, problemsOf)
+			if _, known := later[month]; !known {
+				later[month] = predictIn(month).Verdict
+			}
+			out := runOut(month, later[month], problemsOf)
 			earliest = cmp.Or(out, earliest)
 			return out != nil
 		})

@@ -48,8 +48,3 @@ func sizingOfRun(run *results.Run, load workload.Workload, thresholds []profiles
 	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
 	return s
 }
-
-// RequireFor returns what one server needs for the workload of a run to pass the run's thresholds.
-func RequireFor(run *results.Run) Requirements {
-	return sizingOfRun(run, run.Workload, run.Thresholds).requirements()
-}

@@ -7,6 +7,7 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/results/volumetype"
 )
 
 // Request asks how a load would do on some volumes, without running it.
@@ -93,7 +94,8 @@ func NewOutlook(r Request) (o Outlook, err error) {
 		s = sizingOfRun(o.Today.Run, o.Workload, r.Thresholds)
 		o.Recommendation = s.recommend(nil)
 		saved := r.Saved.Run()
-		o.Checked = &CheckedLoad{saved.ID, r.Saved.verdict.Status, RequireFor(saved)}
+		before := sizingOfRun(saved, saved.Workload, r.Saved.ThresholdsFor(saved.Workload, saved.BuiltInThresholds()))
+		o.Checked = &CheckedLoad{saved.ID, r.Saved.verdict.Status, before.requirements()}
 	} else {
 		o.Recommendation, err = NewRecommendation(o.Workload, r.Thresholds, r.Volume.Instance)
 		if err != nil {
@@ -158,29 +160,38 @@ type predictor func(workload.Workload, []profiles.Threshold) Predicted
 // If the user has yet to choose the rates, they are the recommended ones. A faster volume takes more memory, so the
 // lower rates of a usable volume count instead if they get a better verdict.
 func (r Request) predictorOf(recommendation Recommendation, s sizing) predictor {
-	return func(load workload.Workload, thresholds []profiles.Threshold) Predicted {
-		volume := r.Volume
-		bought := recommendation.firstVolume()
-		sized := s
-		if volume.Size > 0 {
-			bought = volume
-			sized = newSizing(load, thresholds)
+	volume, bought := r.Volume, r.Volume
+	limitsFor := func(load workload.Workload, met []profiles.Threshold) volumetype.Limits {
+		if bought.HasFixedRates() {
+			return bought.highestLimits()
 		}
-		if volume.Size == 0 && recommendation.SizeKnown {
+		return bought.limitsFor(newSizing(load, met))
+	}
+	recommendedFor := limitsFor
+	if volume.Size == 0 { // the volume is the same in every month
+		bought = recommendation.firstVolume()
+		recommended := bought.limitsFor(s)
+		recommendedFor = func(workload.Workload, []profiles.Threshold) volumetype.Limits { return recommended }
+		if recommendation.SizeKnown {
 			volume.Size = bought.Size
 		}
-		predictFor := func(met []profiles.Threshold) Predicted {
-			sized.thresholds = met
-			run := volume.runWith(load, thresholds, bought.limitsFor(sized))
+	}
+
+	return func(load workload.Workload, thresholds []profiles.Threshold) Predicted {
+		predictOn := func(limits volumetype.Limits) Predicted {
+			run := volume.runWith(load, thresholds, limits)
 			run.Prediction.ToBeChosen = r.Volume.Size == 0
 			return judge(run.Whole())
 		}
-
-		best := predictFor(thresholds)
+		best := predictOn(recommendedFor(load, thresholds))
 		if bought.HasFixedRates() || !best.Verdict.Has(evaluate.RuleMemory) {
 			return best
 		}
-		usable := predictFor(failing(thresholds))
+		sized := load
+		if r.Volume.Size == 0 {
+			sized = s.workload
+		}
+		usable := predictOn(limitsFor(sized, failing(thresholds)))
 		usable.Run.Prediction.BelowRecommended = true
 		if usable.Verdict.Status < best.Verdict.Status {
 			return usable

@@ -142,7 +142,7 @@ func TestLimitsKeepTheMargin(t *testing.T) {
 func TestGivenVolumeSizeAgreesWithRequirements(t *testing.T) {
 	run := checkAt(t, 1)
 	run.Workload.Streams[0].Stored = 2 << 40
-	run.GivenVolumeSize = int64(capacity.RequireFor(&run).Size.Required)
+	run.GivenVolumeSize = int64(capacity.Require(run.Workload, run.Thresholds).Size.Required)
 	if evaluate.LacksSpace(&run) {
 		t.Errorf("the required %d bytes are too few", run.GivenVolumeSize)
 	}

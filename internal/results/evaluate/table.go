@@ -303,7 +303,7 @@ func ruleChecks() []Check {
 			Fix:      runWholeLoad,
 		},
 		{
-			Name: string(RuleEveryServer), Title: "load of every server", rule: ofRun(untestedServers), ofWorkload: true,
+			Name: string(RuleEveryServer), Title: "load of every server", rule: ofRun(untestedServers),
 			Problem:  state("this run did not test the load of every server"),
 			Evidence: untestedServersEvidence,
 			Impact:   say("The volume may be too slow for those servers"),
