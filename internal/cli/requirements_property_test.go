@@ -183,6 +183,13 @@ func (p generatedPlan) checkVolumeSufficesUntilItRunsOut(t *testing.T, r planrep
 	if f.RunsOut != nil && f.RunsOut.Month <= f.Months {
 		runsOut = f.RunsOut.Month
 	}
+	if f.ByMonth[0].Verdict == results.Inconclusive { // today's doubt is not known to end the volume's use, but a failure is
+		fails := slices.IndexFunc(f.ByMonth, func(m capacity.Month) bool { return m.Verdict == results.Fail })
+		if code != command.ExitInconclusive || runsOut == 0 || fails > 0 && (runsOut < 0 || runsOut > fails) {
+			t.Errorf("it runs out in month %d with exit code %d, but the months are %+v", runsOut, code, f.ByMonth)
+		}
+		return
+	}
 	if runsOut != first || (code != command.ExitPass) != (first == 0) {
 		t.Fatalf("it runs out in month %d with exit code %d, but the months are %+v", runsOut, code, f.ByMonth)
 	}

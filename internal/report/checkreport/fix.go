@@ -42,6 +42,11 @@ func (r Builder) fixFor(f evaluate.Finding) capacity.Fix {
 // usualFix returns the fix for a finding whose cause has none of its own, and an alternative or "". own is the advice of its
 // check. The fix also removes the other problems that it can, so that the user does not have to replace the volume twice.
 func (r Builder) usualFix(f evaluate.Finding, own string) (fix, alternative string) {
+	if f.Rule == evaluate.RuleRegression && f.Outcome == evaluate.Failed && !r.Run.ChecksCluster() {
+		if short := capacity.ShortagesOf(r.Run); short != nil {
+			return "find out what changed, and restore what the workload requires: " + describeShortages(short), ""
+		}
+	}
 	change := r.fixFor(f)
 	switch {
 	case change.IsEmpty():
@@ -219,4 +224,22 @@ func describeProduct(v capacity.Volume) string {
 		text += " with provisioned performance"
 	}
 	return text
+}
+
+// describeShortages returns a text such as "47.3 MB/s (now 39 MB/s)" for each shortage of a volume's speed.
+func describeShortages(short []capacity.Shortage) string {
+	var texts []string
+	for _, s := range short {
+		format := func(x float64) string { return prose.FormatCount(x) + " IOPS" }
+		var name string
+		switch s.Resource {
+		case capacity.Throughput:
+			format = func(x float64) string { return prose.FormatValue(x, units.BytesPerSecond) }
+		case capacity.FsyncLatency:
+			format = units.FormatLatency
+			name = "a median fsync under "
+		}
+		texts = append(texts, prose.WithDetail(name+format(s.Required), "now "+format(s.Offered)))
+	}
+	return page.JoinNames(texts)
 }

@@ -11,6 +11,7 @@ import (
 	"storebench/internal/report/checkreport"
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
+	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/volumetype"
 )
@@ -51,10 +52,13 @@ func isSolvedBySetting(f evaluate.Finding) bool {
 // the memory for that month, so it only adds the settings.
 func (r Requirements) lastRemedy() string {
 	last := r.Forecast.Last
-	if r.Checked != nil || r.request.Volume.Size > 0 {
+	if r.Checked != nil {
 		return checkreport.OfPrediction(last).Problem.Remedy
 	}
 	var fixes []string
+	if r.request.Volume.Size > 0 && last.Verdict.Status > results.Warn {
+		fixes = append(fixes, checkreport.OfPrediction(last).Problem.Remedy)
+	}
 	for _, f := range last.Verdict.Problems() {
 		if isSolvedBySetting(f) {
 			fixes = append(fixes, prose.Capitalize(evaluate.FixOf(last.Run, f)))

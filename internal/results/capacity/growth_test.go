@@ -82,7 +82,7 @@ func TestClusterStates(t *testing.T) {
 	if math.Abs(got.Seconds/(stored/100e6)-1) > 0.001 {
 		t.Errorf("a replacement takes %v s, want %v", got.Seconds, stored/100e6)
 	}
-	if got := capacity.RestartOn(server, 1e6, load/2).Replacement; !got.Never {
+	if got := server.Replacement(workload.CatchupVolumes{Reads: load / 2, Writes: load / 2, Utilization: 2}); !got.Never {
 		t.Errorf("on an overloaded volume, a replacement is %+v, want one that never ends", got)
 	}
 }

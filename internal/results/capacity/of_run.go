@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -47,4 +48,34 @@ func sizingOfRun(run *results.Run, load workload.Workload, thresholds []profiles
 	}
 	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
 	return s
+}
+
+// Shortage is a rate of which a volume has less than is recommended, or an fsync latency that is higher.
+type Shortage struct {
+	Resource          Resource
+	Required, Offered float64
+}
+
+// ShortagesOf returns what the volume of a run lacks for the Requirements of its workload, whatever latencies the user asks for
+// besides. It returns nil if the run does not show the volume's capacity.
+func ShortagesOf(run *results.Run) (short []Shortage) {
+	if !showsCapacity(run) {
+		return nil
+	}
+	isObjective := func(t profiles.Threshold) bool {
+		return t.Custom && (t.Metric.Is(metrics.Histogram) || evaluate.CheckOf(string(t.Metric)).Kind == evaluate.Restart)
+	}
+	required := sizingOfRun(run, run.Workload, slices.DeleteFunc(slices.Clone(run.Thresholds), isObjective)).requirements().Amounts()
+	isExact := func(rate metrics.Metric) bool { return !evaluate.SustainedCapacityOf(run, rate).AtLeast }
+	speed := evaluate.SpeedOf(run)
+	if speed.IOPS < required.IOPS && isExact(metrics.WriteIOPS) {
+		short = append(short, Shortage{IOPS, required.IOPS, speed.IOPS})
+	}
+	if speed.Throughput < required.Throughput && isExact(metrics.WriteThroughput) {
+		short = append(short, Shortage{Throughput, required.Throughput, speed.Throughput})
+	}
+	if required.FsyncLatency > 0 && speed.Fsync > required.FsyncLatency {
+		short = append(short, Shortage{FsyncLatency, required.FsyncLatency, speed.Fsync})
+	}
+	return short
 }

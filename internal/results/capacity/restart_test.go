@@ -49,7 +49,7 @@ func TestReplacementCountsTheFsyncsOfOlderServers(t *testing.T) {
 		{workload.Server{FsyncPerMessage: true}, cpuSeconds},
 	} {
 		w := workload.Workload{Server: tt.server, Streams: []workload.StreamGroup{g}}
-		if got := capacity.RestartOn(w, 1e6, 1e9).Replacement.Seconds; math.Abs(got/tt.want-1) > 0.02 {
+		if got := w.LeastReplacementSeconds(workload.TypicalFsyncSeconds); math.Abs(got/tt.want-1) > 0.02 {
 			t.Errorf("%+v: %.1f s, want %.1f s", tt.server, got, tt.want)
 		}
 	}

@@ -100,10 +100,15 @@ func (p predictor) stillHolds(f Finding) bool {
 	case f.IsIncident(results.Aborted), f.Rule == RuleStalls, f.Rule == RuleSlowdown:
 		return !p.overloadExplains(f)
 	case f.Rule == RuleFullLoad:
-		ran := *f.Value * p.Workload.Whole().Rate()
-		return !p.NoHeavier || p.run.Workload.Whole().Rate() > ran
+		return p.exceedsPartThatRan(*f.Value)
 	}
 	return true
+}
+
+// exceedsPartThatRan reports whether the predicted load needs more than a fraction of the tested one.
+func (p predictor) exceedsPartThatRan(fraction float64) bool {
+	tested, predicted := p.Workload.Demand(), p.run.Workload.Demand()
+	return predicted.IOPS() > fraction*tested.IOPS() || predicted.Throughput() > fraction*tested.Throughput()
 }
 
 // overloadExplains reports whether the tested load has caused a problem by overloading the volume, which the predicted one
