@@ -33,6 +33,7 @@ type checkFlags struct {
 	maxFootprint units.Size
 	allowLive    bool
 	precondition bool
+	rehearse     bool
 
 	// What fails the check.
 	thresholds []profiles.Threshold
@@ -89,6 +90,8 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 		"On a volume, only the rate-limited steps run. On a cluster, the load rises gradually")
 	flags.BoolVar(&f.precondition, "precondition", false,
 		"write the scratch space once before measuring, for volumes on which the first write to a block is slow")
+	flags.BoolVar(&f.rehearse, "rehearse", false, "then kill and replace real servers on the volumes\n. "+
+		"One runs on the host of each volume, under the workload. That takes about 4 minutes more: docs/rehearsal.md")
 	command.AddRepeatedFlag(cmd, &f.skipIfExists, "skip-if-exists", command.NonEmpty,
 		"skip the check and exit 0 if `PATH` exists or cannot be looked up; meant for init containers")
 	command.AddFlag(cmd, &f.maxFootprint, "max-footprint", command.StorageSize,
@@ -109,6 +112,7 @@ func (f *checkFlags) addGateFlags(cmd *cobra.Command) {
 var volumeOnlyFlags = []string{
 	"nats-config", "server-version", "cipher", "io-semaphore", "nats-server", "probe", "skip", "concurrency",
 	"memory-limit", "gomemlimit", "precondition", "memory-dir", "min-free", "volume-type", "volume-size", "instance-type",
+	"rehearse",
 }
 
 func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
@@ -188,6 +192,9 @@ func (f *checkFlags) checkRequest(cmd *cobra.Command, args []string, forCluster 
 	req.FailFast = f.failFast
 	req.AllowLive = f.allowLive
 	req.Precondition = f.precondition
+	if f.rehearse {
+		req.Rehearsal = &engine.Rehearsal{Port: f.extras.conf.RoutePort, MaxCatchup: f.extras.conf.MaxCatchup}
+	}
 	if !forCluster {
 		err = addCatchupMemoryThreshold(&req)
 	}
@@ -217,6 +224,10 @@ func (f *checkFlags) rejectConflicts(cmd *cobra.Command, forCluster bool) error 
 	case forCluster:
 		return command.FailIfGiven(cmd, "applies only to a directory: a running cluster has its own servers and settings",
 			volumeOnlyFlags...)
+	case f.rehearse && f.allowLive:
+		return cmderr.Usagef("--rehearse cannot be used with --allow-live: its servers need the whole host and volume")
+	case f.rehearse && (f.only != nil || f.skip != nil):
+		return cmderr.Usagef("--rehearse cannot be used with --probe or --skip: it takes its size from the whole check")
 	case f.precondition && f.allowLive:
 		return cmderr.Usagef("--precondition cannot be used with --allow-live: " +
 			"it writes at full speed and would slow down the live store")

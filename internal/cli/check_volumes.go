@@ -15,6 +15,9 @@ func (f *checkFlags) requestForAddresses(cmd *cobra.Command, args []string) (req
 	if len(args) > workload.MaxServers {
 		return req, cmderr.Usagef("%d volumes are more than the limit of %d", len(args), workload.MaxServers)
 	}
+	if f.rehearse {
+		f.ssh.server = f.natsServer
+	}
 	volumes, err := f.ssh.parseVolumes(cmd, args, f.out.Quiet)
 	if err != nil {
 		return req, err
@@ -29,8 +32,8 @@ func (f *checkFlags) requestForAddresses(cmd *cobra.Command, args []string) (req
 // memory take the place of this machine's in the defaults of the workload.
 func (f *checkFlags) volumesRequest(cmd *cobra.Command, volumes []runner.Location) (req engine.Request, err error) {
 	for _, v := range volumes {
-		if v.IsRemote() && f.natsServer != "" {
-			return req, cmderr.Usagef("--nats-server names a file of this machine: for other hosts, use --server-version")
+		if v.IsRemote() && f.natsServer != "" && f.ssh.server == "" {
+			return req, cmderr.Usagef("--nats-server names a file of this machine: for other hosts, use --server-version or --rehearse")
 		}
 	}
 	if len(volumes) > 1 {
@@ -38,6 +41,11 @@ func (f *checkFlags) volumesRequest(cmd *cobra.Command, volumes []runner.Locatio
 			return req, cmderr.Usagef("--servers %d needs a volume for each server, and not %d", f.servers, len(volumes))
 		}
 		f.volumes = len(volumes)
+	}
+	if f.ssh.server != "" { // no other file may be copied
+		if _, err := findServer(cmd.Context(), f.ssh.server); err != nil {
+			return req, err
+		}
 	}
 	weakest, err := runner.WeakestHost(cmd.Context(), volumes)
 	if cmd.Context().Err() != nil {

@@ -25,6 +25,7 @@ import (
 type sshFlags struct {
 	sudo     string
 	binaries []string
+	server   string // a nats-server that is copied too
 }
 
 // defaultSudoUser is the value of --sudo without a user.
@@ -104,7 +105,7 @@ var lookUpTask = worker.Define("look-up", func(ctx context.Context, path string,
 
 // options returns the options that the flags select. Unless quiet is set, they announce the first copy.
 func (f *sshFlags) options(cmd *cobra.Command, quiet bool) (runner.SSHOptions, error) {
-	options := runner.SSHOptions{Sudo: f.sudo, Binaries: map[ssh.Platform]string{}}
+	options := runner.SSHOptions{Sudo: f.sudo, Server: f.server, Binaries: map[ssh.Platform]string{}}
 	for _, path := range f.binaries {
 		platform, err := platformTask.Call(cmd.Context(), path, path, worker.Timeouts{Idle: worker.IdleTimeout})
 		switch {

@@ -39,6 +39,8 @@ func ExitCode(err error) int {
 		return int(code)
 	case errors.Is(err, cmderr.ErrInterrupted):
 		return ExitInterrupted
+	case errors.Is(err, cmderr.ErrNoVerdict):
+		return ExitInconclusive
 	case cmderr.IsUsage(err):
 		return ExitUsage
 	}

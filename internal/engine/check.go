@@ -43,6 +43,8 @@ type Request struct {
 	VolumeSize int64
 	// InstanceType is as results.Run.GivenInstanceType.
 	InstanceType string
+	// Rehearsal, if set, makes real servers run on the volumes after the check.
+	Rehearsal *Rehearsal
 	// Runner says where the steps run. The engine sets its time limit and its schedule.
 	runner.Runner
 }
@@ -62,6 +64,9 @@ var linuxSteps = []string{"dir-sync", "write-iops", "throughput", "failover", "s
 
 // Check runs the steps of a profile. An error means that there is no result; see runner.Runner.Run.
 func Check(ctx context.Context, req Request) (*results.Check, error) {
+	if req.Rehearsal != nil {
+		return checkAndRehearse(ctx, req)
+	}
 	if !req.Host.Qualifies() {
 		for _, name := range req.Profile.Steps {
 			if slices.Contains(linuxSteps, name) {

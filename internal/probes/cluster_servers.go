@@ -94,15 +94,8 @@ func setupTimedOut(r measure.Round) bool {
 // start launches the three servers without waiting for them to form a cluster.
 func (s clusterSpec) start(ctx context.Context, env *Env, configure func(*testcluster.Options)) (*raftCluster, error) {
 	rc := &raftCluster{spec: s, env: env, layout: jsload.NewLayout(s.Workload, streamPrefix, subjectPrefix)}
-	opts := testcluster.Options{
-		Program:         env.Raft.Program,
-		Inherit:         env.Locks,
-		MaxConcurrentIO: s.semaphoreFor(env.Raft.Version),
-		SyncAlways:      s.Server.SyncAlways(),
-	}
-	if s.Server.Encrypted() {
-		opts.Cipher = s.Server.Cipher
-	}
+	opts := testcluster.Options{Program: env.Raft.Program, Inherit: env.Locks}
+	opts.SetStorage(s.Server, env.Raft.Version)
 	configure(&opts)
 	var err error
 	opts.Stores, err = makeStoreDirs(env)

@@ -62,16 +62,6 @@ func (s clusterSpec) info(i Info) Info {
 	return i
 }
 
-// semaphoreFor returns max_concurrent_io, or 0 if that server version lacks the setting. The empty version is
-// the embedded server.
-func (s clusterSpec) semaphoreFor(version string) int {
-	external := version != ""
-	if external && !natsfs.HasMaxConcurrentIO(version) {
-		return 0
-	}
-	return s.Server.Semaphore
-}
-
 // dropUnsupported resets the settings that a nats-server version lacks, and returns a warning for
 // each. The empty version is the embedded server.
 func (s *clusterSpec) dropUnsupported(version string) (warnings []string) {

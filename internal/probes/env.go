@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"storebench/internal/probes/activity"
+	"storebench/internal/results/measure"
 	"storebench/internal/sys/sampling"
 )
 
@@ -20,9 +21,17 @@ type Env struct {
 	Meter *activity.Meter
 	// Peers keeps the round in step with the same round on other volumes. It is nil if there are none.
 	Peers Peers
+	// Index is the position of the volume among those of the run.
+	Index int
+	// Announce shows which part of a long round is running, and the time that the rest of the round should take.
+	Announce func(part string, left time.Duration)
+	// SaveRehearsal keeps what a rehearsal has observed so far, even if the round is then lost.
+	SaveRehearsal func(*measure.Rehearsal)
+	// Scratch is the name of the run's scratch directory. A cgroup of that name is removed with it.
+	Scratch string
 	// Probe describes the round to the canary.
 	Probe Info
-	// Raft configures the cluster, whose first server stores in Dir.
+	// Raft configures real servers, the first of which stores in Dir.
 	Raft RaftEnv
 	// FreeMemory returns the bytes available to this process, given its cgroup limits, or 0 if
 	// unknown. It may be nil.

@@ -12,6 +12,8 @@ type Peers interface {
 	// Arrive reports that this round has reached its next meeting point. The channel receives a value once all
 	// others have reached theirs.
 	Arrive() <-chan struct{}
+	// Exchange is a meeting point at which each round gives a message. It returns all of them, in the order of the volumes.
+	Exchange(ctx context.Context, message string) ([]string, error)
 	// Stop reports that the load of this round has ended early. The context of the others then ends with ErrPeerStopped.
 	Stop()
 }

@@ -126,6 +126,8 @@ func (m *meeting) Arrive() <-chan struct{} {
 	return arrived
 }
 
+func (*meeting) Exchange(context.Context, string) ([]string, error) { return nil, errors.ErrUnsupported }
+
 func (*meeting) Stop() {}
 
 // One volume has all of a pool for 3 s, and then loses it to the other. Their own last windows would add up to twice the

@@ -81,6 +81,16 @@ func (c *Check) SetGate(gate *Gate) {
 	}
 }
 
+// AddIncident records an incident that concerns all volumes.
+func (c *Check) AddIncident(incident Incident) {
+	if c.Leader != nil {
+		c.Leader.Incidents = append(c.Leader.Incidents, incident)
+	}
+	for _, run := range c.Volumes {
+		run.Incidents = append(run.Incidents, incident)
+	}
+}
+
 // storedCheck is a Check in a result file. Without Volumes, its Run is that of the only volume. Otherwise it has the
 // leader's recording, and what all runs have in common.
 type storedCheck struct {

@@ -76,6 +76,8 @@ type Run struct {
 	StoppedEarly bool            `json:"stopped_early,omitempty"`
 	Cluster      *RunningCluster `json:"cluster,omitempty"` // set if the run checks a running cluster
 	Gate         *Gate           `json:"gate,omitempty"`    // set if it was compared with a history
+	// Rehearsal is set if real servers were to run on the volumes after the check. All runs of a check have the same.
+	Rehearsal *measure.Rehearsal `json:"rehearsal,omitempty"`
 	// Assumed is set only in the copies that evaluation makes.
 	Assumed Assumed `json:"-"`
 	// Prediction is set if Workload is not the load that ran, or if the run stands for another volume.

@@ -46,6 +46,7 @@ type member struct {
 	busy    bool // it has not finished its opening or its round
 	arrived bool // it waits for the others
 	ended   bool
+	message string // that it has given for an exchange
 	// patience is the number of heartbeats that may still pass without a message.
 	patience int
 	// lateBeats is the number of heartbeats for which the others have been waiting for it.
@@ -173,7 +174,8 @@ func (g *group) heartbeat() {
 func (g *group) reportLate() {
 	const lateAfter = int(5 * time.Second / heartbeatInterval)
 	isOnItsWay := func(m *member) bool { return m.busy && !m.arrived }
-	othersWait := slices.ContainsFunc(g.running, func(m *member) bool { return !isOnItsWay(m) && !m.ended })
+	// Before an exchange, the members have tasks of different lengths.
+	othersWait := slices.ContainsFunc(g.running, func(m *member) bool { return !isOnItsWay(m) && !m.ended && m.message == "" })
 	var late []string
 	for _, m := range g.running {
 		if !othersWait || !isOnItsWay(m) {
@@ -212,10 +214,15 @@ func (g *group) handle(message memberMessage) {
 	case event.Signal == signalArrived:
 		m.arrived = true
 		m.place = cmp.Or(m.place, event.Place)
+		m.message = event.Message
+	case event.Rehearsal != nil:
+		g.result.Rehearsal = event.Rehearsal
+	case event.Part != nil:
+		g.progress(*event.Part)
 	case event.Note != nil && g.Observe != nil:
 		event.Note.Note = m.name() + ": " + event.Note.Note
 		g.progress(*event.Note)
-	case event.Live != nil && g.ObserveLive != nil && m == g.members[0]:
+	case event.Live != nil && g.ObserveLive != nil && slices.Index(g.members, m) == g.LiveVolume:
 		g.ObserveLive(*event.Live)
 	}
 }
@@ -263,6 +270,7 @@ func (g *group) proceedIfAllArrived() {
 	if slices.ContainsFunc(g.members, func(m *member) bool { return m.busy && !m.arrived }) {
 		return
 	}
+	messages := g.takeMessages()
 	for _, m := range g.members {
 		if !m.arrived {
 			continue
@@ -273,8 +281,21 @@ func (g *group) proceedIfAllArrived() {
 			g.fail(err)
 			return
 		}
-		m.process.Send(memberRequest{Signal: signalArrived, Colocation: colocation})
+		m.process.Send(memberRequest{Signal: signalArrived, Colocation: colocation, Messages: messages})
 	}
+}
+
+// takeMessages returns what each member has given for an exchange, or nil if none has given anything.
+func (g *group) takeMessages() *[]string {
+	if !slices.ContainsFunc(g.members, func(m *member) bool { return m.message != "" }) {
+		return nil
+	}
+	var messages []string
+	for _, m := range g.members {
+		messages = append(messages, m.message)
+		m.message = ""
+	}
+	return &messages
 }
 
 // colocationOf counts the other members that use the machine and the file system of m. It returns an error if one of

@@ -19,8 +19,8 @@ func (g *group) startAll(ctx context.Context, done <-chan struct{}) {
 		return
 	}
 	members := make([]*member, len(g.Volumes))
-	errs := onEach(g.Volumes, func(i int, l Location) (err error) {
-		members[i], err = g.start(ctx, l)
+	errs := onEach(g.Volumes, func(i int, _ Location) (err error) {
+		members[i], err = g.start(ctx, i)
 		return err
 	})
 	started := slices.DeleteFunc(members, func(m *member) bool { return m == nil })
@@ -40,8 +40,9 @@ func (g *group) startAll(ctx context.Context, done <-chan struct{}) {
 }
 
 // start starts the member of a volume.
-func (g *group) start(ctx context.Context, l Location) (*member, error) {
-	in, err := newMemberInput(g.session, l)
+func (g *group) start(ctx context.Context, index int) (*member, error) {
+	l := g.Volumes[index]
+	in, err := newMemberInput(g.session, index)
 	if err != nil {
 		return nil, err
 	}

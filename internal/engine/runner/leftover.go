@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/worker"
+	"storebench/internal/sys/linux"
 	"storebench/internal/sys/volume"
 )
 
@@ -132,6 +133,7 @@ func clearScratch(ctx context.Context, in removeInput, _ worker.Out[worker.None]
 	defer cancel()
 	err := volume.Clear(ctx, in.Path, in.Force)
 	if _, statErr := os.Lstat(in.Path); errors.Is(statErr, fs.ErrNotExist) {
+		linux.Host.RemoveMemoryGroups(filepath.Base(in.Path))
 		return nil // the run of another volume may have removed it first
 	}
 	return err
@@ -142,7 +144,9 @@ func clearScratch(ctx context.Context, in removeInput, _ worker.Out[worker.None]
 func removeOwnScratch(scratch *volume.Scratch) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 	defer cancel()
-	return scratch.Remove(ctx)
+	err := scratch.Remove(ctx)
+	linux.Host.RemoveMemoryGroups(filepath.Base(scratch.Path))
+	return err
 }
 
 // cleanCommand returns the command that cleans a directory of this machine.

@@ -38,6 +38,18 @@ func (r *session) checkLiveData(search volume.StoreSearch) error {
 	return nil
 }
 
+// checkIdleHost returns an error if the run needs the whole host, and a nats-server runs there.
+func (r *session) checkIdleHost() error {
+	if !r.NeedsIdleHost {
+		return nil
+	}
+	if pids := volume.ServerProcesses(); len(pids) > 0 {
+		return fmt.Errorf("a nats-server runs on this host (process %d), and a rehearsal would take its memory, CPUs and "+
+			"network: stop that server, or check without --rehearse", pids[0])
+	}
+	return nil
+}
+
 // A run affects live data if the median of the last canaryWindow fsyncs is more than twice the
 // baseline, and more than canarySlack seconds above it. The slack is half of the 10 ms that a healthy
 // volume may take: even a light load adds a millisecond or two to an idle one.

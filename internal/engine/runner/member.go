@@ -17,6 +17,7 @@ import (
 	"storebench/internal/engine/worker"
 	"storebench/internal/probes/activity"
 	"storebench/internal/results"
+	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 	"storebench/internal/sys/host"
 	"storebench/internal/sys/sampling"
@@ -47,7 +48,8 @@ type memberRequest struct {
 	Round      *roundRequest      `json:",omitempty"`
 	End        bool               `json:",omitempty"` // there are no more rounds
 	Signal     roundSignal        `json:",omitempty"`
-	Colocation results.Colocation `json:",omitzero"` // comes with signalArrived
+	Colocation results.Colocation `json:",omitzero"`  // comes with signalArrived
+	Messages   *[]string          `json:",omitempty"` // of all members, if the meeting point is an exchange
 }
 
 // roundRequest starts a round.
@@ -60,11 +62,14 @@ type roundRequest struct {
 
 // memberEvent is a message to the leader. An empty one is a heartbeat.
 type memberEvent struct {
-	Update *memberUpdate     `json:",omitempty"`
-	Signal roundSignal       `json:",omitempty"`
-	Place  *place            `json:",omitempty"` // comes with the first signalArrived
-	Note   *Progress         `json:",omitempty"`
-	Live   *activity.Reading `json:",omitempty"`
+	Update    *memberUpdate      `json:",omitempty"`
+	Signal    roundSignal        `json:",omitempty"`
+	Place     *place             `json:",omitempty"` // comes with the first signalArrived
+	Message   string             `json:",omitempty"` // comes with the signalArrived of an exchange
+	Note      *Progress          `json:",omitempty"`
+	Part      *Progress          `json:",omitempty"` // of the running round
+	Rehearsal *measure.Rehearsal `json:",omitempty"`
+	Live      *activity.Reading  `json:",omitempty"`
 }
 
 // memberUpdate ends the opening of a volume, a round or the session.
@@ -109,13 +114,18 @@ func placeOf(t *target) *place {
 // of the Runner.
 type memberConfig struct {
 	RunID  string
+	Index  int // in the leader's Runner.Volumes
 	Runner Runner
 	Steps  []ProbeStep
 }
 
 // newMemberInput returns the encoded memberConfig of a volume of the leader's session.
-func newMemberInput(leader *session, l Location) ([]byte, error) {
-	config := memberConfig{RunID: leader.result.ID, Runner: leader.Runner}
+func newMemberInput(leader *session, index int) ([]byte, error) {
+	l := leader.Volumes[index]
+	config := memberConfig{RunID: leader.result.ID, Index: index, Runner: leader.Runner}
+	if l.ssh != nil {
+		config.Runner.Server.Program = l.ssh.server
+	}
 	config.Runner.Dir = l.Dir
 	config.Runner.CleanAddress = l.cleanAddress()
 	config.Runner.Volumes = nil
@@ -154,6 +164,7 @@ func serveMember(ctx context.Context, in []byte, out worker.Out[memberEvent]) er
 	r.ObserveLive = func(reading activity.Reading) { out.Send(memberEvent{Live: &reading}) }
 	s := newSession(r, config.Steps)
 	s.leader = leader
+	s.index = config.Index
 	rec, err := s.run(ctx)
 	// A member does not wait for another run, because that run may be waiting for one of the other volumes.
 	if errors.As(err, new(*busyError)) {
@@ -240,7 +251,7 @@ func (l *leaderLink) relayTo(p *worker.Process[roundEvent]) (end func()) {
 		for {
 			select {
 			case request := <-l.requests:
-				p.Send(request.Signal)
+				p.Send(request)
 			case <-ended:
 				return
 			}

@@ -16,6 +16,9 @@ func (r *session) preflight(ctx context.Context) error {
 	if err := r.checkDistinct(); err != nil {
 		return err
 	}
+	if err := r.checkIdleHost(); err != nil {
+		return err
+	}
 	for _, t := range r.targets {
 		if err := r.checkLiveData(t.LiveStores); err != nil {
 			return err

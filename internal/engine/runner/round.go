@@ -112,7 +112,13 @@ func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent],
 			r.ObserveLive(*m.Event.Live)
 		}
 		if m.Event.Signal != "" {
-			r.leader.out.Send(memberEvent{Signal: m.Event.Signal})
+			r.leader.out.Send(memberEvent{Signal: m.Event.Signal, Message: m.Event.Message})
+		}
+		if m.Event.Part != nil {
+			r.announce(*m.Event.Part)
+		}
+		if m.Event.Rehearsal != nil {
+			r.saveRehearsal(m.Event.Rehearsal)
 		}
 		r.record(s, m.Event.Rounds)
 		r.record(r.canary(), m.Event.Canary)
@@ -132,6 +138,24 @@ func (r *session) awaitRound(ctx context.Context, p *worker.Process[roundEvent],
 		return err
 	}
 	return r.overrunError(s, timeout)
+}
+
+// announce shows the part of a round that has begun.
+func (r *session) announce(part Progress) {
+	if r.leader != nil {
+		r.leader.out.Send(memberEvent{Part: &part})
+		return
+	}
+	r.progress(part)
+}
+
+// saveRehearsal puts a rehearsal into the result. A member passes it on at once, because its host may be lost.
+func (r *session) saveRehearsal(rehearsal *measure.Rehearsal) {
+	if r.leader != nil {
+		r.leader.out.Send(memberEvent{Rehearsal: rehearsal})
+		return
+	}
+	r.result.Rehearsal = rehearsal
 }
 
 // overrunError returns the error for a round of s that was stopped after timeout. The volume is not to blame
@@ -184,21 +208,17 @@ func (r *session) roundInput(s *step) roundInput {
 		Canary:      r.canary() != nil,
 		Device:      r.result.Volume.Device.Name,
 		Servers:     r.primary().Servers,
-		Cluster:     r.clusterInput(s),
+		Server:      r.Server,
+		Index:       r.index,
 		WithPeers:   r.leader != nil && !r.leader.alone,
+	}
+	if s.runsCluster() {
+		in.Memory = &r.memoryTarget().scratch
 	}
 	if r.Soak {
 		in.MinSlice = max(time.Nanosecond, (r.TimeLimit-r.FinalTime)/soakSlices)
 	}
 	return in
-}
-
-// clusterInput returns the server and the memory directory for a round of s, or nil if s has no cluster.
-func (r *session) clusterInput(s *step) *clusterInput {
-	if !s.runsCluster() {
-		return nil
-	}
-	return &clusterInput{Server: r.Server, Memory: r.memoryTarget().scratch}
 }
 
 // record adds rounds of s to the result.

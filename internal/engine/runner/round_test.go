@@ -89,8 +89,8 @@ func TestRoundOnTargets(t *testing.T) {
 				}
 				return test.err
 			}}
-			cluster := &clusterInput{Server: Server{Program: "/bin/server", Version: "2.12.4"}, Memory: scratches[1]}
-			in := roundInput{Scratch: scratches[0], Name: "round", Cluster: cluster}
+			server := Server{Program: "/bin/server", Version: "2.12.4"}
+			in := roundInput{Scratch: scratches[0], Name: "round", Server: server, Memory: &scratches[1]}
 			err := runProbe(t.Context(), in, probe, nil, func(roundEvent) {})
 			if errors.Is(err, errors.ErrUnsupported) || (err != nil) != (test.err != nil && !test.kept) {
 				t.Errorf("error %v", err)

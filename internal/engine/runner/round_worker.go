@@ -33,7 +33,9 @@ type roundInput struct {
 	MinSlice    time.Duration // downsample to slices of this length; 0 keeps all
 	Device      string
 	Servers     sampling.VolumeServers // of the volume
-	Cluster     *clusterInput          // nil for a step without a cluster
+	Server      Server                 // for a step with real servers
+	Memory      *volume.DirRef         // the scratch directory in memory; nil for a step without a cluster
+	Index       int                    // of the volume
 	Canary      bool                   // run the canary alongside the probe
 	WithPeers   bool                   // the same round runs on other volumes
 }
@@ -59,19 +61,16 @@ func (p *portable) UnmarshalJSON(data []byte) error {
 	return gob.NewDecoder(bytes.NewReader(encoded)).Decode(&p.Probe)
 }
 
-// clusterInput is a cluster's nats-server and its scratch directory in memory.
-type clusterInput struct {
-	Server
-	Memory volume.DirRef
-}
-
 // roundEvent is a message from a round's worker to the runner.
 type roundEvent struct {
 	Rounds     measure.Rounds
 	Canary     measure.Rounds
-	Aborted    bool              // the round ended with writes in flight
-	Stopped    bool              // the round was cut short for another volume, and has no measurements
-	Signal     roundSignal       // for the other volumes
+	Aborted    bool        // the round ended with writes in flight
+	Stopped    bool        // the round was cut short for another volume, and has no measurements
+	Signal     roundSignal // for the other volumes
+	Message    string      // comes with signalArrived, for an exchange
+	Part       *Progress   // the part of the round that has begun
+	Rehearsal  *measure.Rehearsal
 	PeakMemory int64             // the worker's peak RSS in bytes
 	Live       *activity.Reading // if set, the event has nothing else
 }
@@ -92,16 +91,21 @@ var roundTask = worker.Define("round", func(ctx context.Context, in roundInput, 
 type roundPeers struct {
 	out        worker.Out[roundEvent]
 	allArrived chan struct{}
+	exchanged  chan []string
 }
 
 // joinPeers returns the peers of a round, and a context that ends if one of them stops.
 func joinPeers(ctx context.Context, out worker.Out[roundEvent]) (context.Context, probes.Peers) {
-	peers := roundPeers{out, make(chan struct{}, 1)}
-	signals := worker.Requests[roundSignal](ctx, out)
+	peers := roundPeers{out, make(chan struct{}, 1), make(chan []string, 1)}
+	requests := worker.Requests[memberRequest](ctx, out)
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for <-signals != signalStop {
-			peers.allArrived <- struct{}{}
+		for request := <-requests; request.Signal != signalStop; request = <-requests {
+			if request.Messages != nil {
+				peers.exchanged <- *request.Messages
+			} else {
+				peers.allArrived <- struct{}{}
+			}
 		}
 		cancel(probes.ErrPeerStopped)
 	}()
@@ -111,6 +115,20 @@ func joinPeers(ctx context.Context, out worker.Out[roundEvent]) (context.Context
 func (p roundPeers) Arrive() <-chan struct{} {
 	p.out.Send(roundEvent{Signal: signalArrived})
 	return p.allArrived
+}
+
+func (p roundPeers) Exchange(ctx context.Context, message string) ([]string, error) {
+	p.out.Send(roundEvent{Signal: signalArrived, Message: message})
+	select {
+	case messages := <-p.exchanged:
+		if slices.Contains(messages, "") { // the round of that volume has ended, and the request to stop follows
+			<-ctx.Done()
+			return nil, context.Cause(ctx)
+		}
+		return messages, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }
 
 func (p roundPeers) Stop() { p.out.Send(roundEvent{Signal: signalStop}) }
@@ -138,6 +156,10 @@ func runProbe(ctx context.Context, in roundInput, probe probes.Probe, peers prob
 	env.Probe = probe.Info()
 	env.Canary = canary
 	env.Peers = peers
+	env.Announce = func(part string, left time.Duration) {
+		send(roundEvent{Part: &Progress{Step: part, Round: 1, Rounds: 1, RoundTime: left}})
+	}
+	env.SaveRehearsal = func(r *measure.Rehearsal) { send(roundEvent{Rehearsal: r}) }
 	for _, name := range in.AbortedDirs {
 		if err := dirs.removeRound(name); err != nil {
 			return err

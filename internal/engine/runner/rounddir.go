@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"storebench/internal/probes"
@@ -29,17 +30,17 @@ func (d *roundDirs) createPrimary(ctx context.Context, in roundInput) error {
 
 // prepare creates the directory of a cluster's other servers, and returns the probe's environment.
 func (d *roundDirs) prepare(ctx context.Context, in roundInput) (*probes.Env, error) {
-	env := &probes.Env{Dir: d.name, Duration: in.Duration, Warmup: in.Warmup, Device: in.Device, FreeMemory: FreeMemory}
-	if in.Cluster != nil {
-		memory, err := d.create(ctx, in.Cluster.Memory)
+	env := &probes.Env{
+		Dir: d.name, Duration: in.Duration, Warmup: in.Warmup, Device: in.Device, FreeMemory: FreeMemory,
+		Index: in.Index, Scratch: filepath.Base(in.Scratch.Path),
+		Raft: probes.RaftEnv{Program: in.Server.Program, Version: in.Server.Version},
+	}
+	if in.Memory != nil {
+		memory, err := d.create(ctx, *in.Memory)
 		if err != nil {
 			return nil, err
 		}
-		env.Raft = probes.RaftEnv{
-			Program: in.Cluster.Program,
-			Version: in.Cluster.Version,
-			Memory:  memory.StablePath(d.name),
-		}
+		env.Raft.Memory = memory.StablePath(d.name)
 	}
 	for _, s := range d.scratches {
 		env.Locks = append(env.Locks, s.File())

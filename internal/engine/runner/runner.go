@@ -14,6 +14,7 @@ import (
 	"storebench/internal/engine/worker"
 	"storebench/internal/probes/activity"
 	"storebench/internal/results"
+	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 	"storebench/internal/sys/volume"
 )
@@ -52,6 +53,8 @@ type Runner struct {
 	Reserve   Reserve
 	// AllowLive permits a volume with a live JetStream store. The run stops if it slows that down.
 	AllowLive bool
+	// NeedsIdleHost refuses a host on which a nats-server runs, wherever that stores.
+	NeedsIdleHost bool
 	// SkipLiveSearch skips the search for live data, because an earlier run on Dir found none.
 	SkipLiveSearch bool
 	// Precondition writes the space that the rounds need before the first of them.
@@ -82,6 +85,8 @@ type Runner struct {
 	// ObserveLive receives the rate and latency of the running round about every second. It may be nil. It must not
 	// block, and may be called concurrently with Observe.
 	ObserveLive func(activity.Reading)
+	// LiveVolume is the index of the one of Volumes whose readings ObserveLive receives.
+	LiveVolume int
 
 	// These are copied to the recording.
 	Tool        results.Tool
@@ -114,6 +119,8 @@ type Result struct {
 	results.Recording
 	// Members has the recording of each of Runner.Volumes. Recording then has only what concerns all of them.
 	Members []results.Recording
+	// Rehearsal is set if a step has rehearsed with real servers.
+	Rehearsal *measure.Rehearsal
 }
 
 // Progress is one event of a run.
@@ -148,6 +155,7 @@ type session struct {
 	execute func(context.Context, *step) error
 	// leader schedules the rounds if this is one of several volumes. Otherwise it is nil.
 	leader *leaderLink
+	index  int // of the volume among those
 
 	result  *Result
 	targets []*target // the primary, and then the memory directory if a step runs a cluster

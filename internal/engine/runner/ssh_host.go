@@ -21,6 +21,8 @@ type SSHOptions struct {
 	Sudo string
 	// Binaries has the paths of builds that are copied in place of this program.
 	Binaries map[ssh.Platform]string
+	// Server, if set, is the path of a nats-server that is copied too.
+	Server string
 	// OnCopy, if set, is called before each copy. The calls may be concurrent.
 	OnCopy func()
 }
@@ -43,6 +45,7 @@ type sshHost struct {
 	shell   *ssh.Shell // nil without a connection
 	used    bool       // the shell has started its worker
 	program string     // the command with which the shell runs this version of storebench
+	server  string     // the path of the copy of Server
 }
 
 // connect logs in, and makes sure that the shell can run this version of storebench. It returns the machine. Even
@@ -61,7 +64,7 @@ func (h *sshHost) connect(ctx context.Context) (system.Host, error) {
 }
 
 // findProgram sets h.program, and returns its hello. An installed storebench needs no copy, and works with a rule for
-// sudo that allows nothing else.
+// sudo that allows nothing else. A copy of nats-server needs the shell of its user, and so does not work with such a rule.
 func (h *sshHost) findProgram(ctx context.Context) (hello, error) {
 	h.program = ssh.SudoPrefix(h.Sudo) + "storebench"
 	installed, err := h.shell.Run(ctx, "command -v storebench && "+h.helloCommand())
@@ -69,7 +72,7 @@ func (h *sshHost) findProgram(ctx context.Context) (hello, error) {
 		return hello{}, err
 	}
 	reply, answered := helloTask.FirstEvent(installed.Output)
-	if answered && reply.Build == ownBuild() {
+	if answered && reply.Build == ownBuild() && h.Server == "" {
 		return reply, nil
 	}
 	h.program = ssh.Copy
@@ -103,6 +106,12 @@ func (h *sshHost) copyProgram(ctx context.Context) error {
 	}
 	if h.OnCopy != nil {
 		h.OnCopy()
+	}
+	if h.Server != "" {
+		h.server, err = h.shell.UploadAside(ctx, h.Server)
+		if err != nil {
+			return fmt.Errorf("--nats-server: %w", err)
+		}
 	}
 	return h.shell.Upload(ctx, binary)
 }

@@ -135,9 +135,8 @@ func TestTargets(t *testing.T) {
 		path := filepath.Join(dir, name)
 		return volume.DirRef{Path: path, ID: mustIdentify(t, path)}
 	}
-	want := &clusterInput{Server: server, Memory: at(memory)}
-	if diff := cmp.Diff(want, r.clusterInput(r.steps[0])); diff != "" {
-		t.Errorf("cluster input (-want +got):\n%s", diff)
+	if in := r.roundInput(r.steps[0]); in.Server != server || in.Memory == nil || *in.Memory != at(memory) {
+		t.Errorf("the round has the server %+v and the memory directory %+v", in.Server, in.Memory)
 	}
 	c := r.result.TestCluster
 	if c == nil || c.Server != "2.12.4" || c.Binary != server.Program {
@@ -193,7 +192,7 @@ func TestTargetsOfSteps(t *testing.T) {
 				t.Errorf("TestCluster = %+v, want the embedded server: %v", c, test.raft)
 			}
 			for _, s := range r.steps {
-				if in := r.clusterInput(s); (in != nil) != s.runsCluster() {
+				if in := r.roundInput(s).Memory; (in != nil) != s.runsCluster() {
 					t.Errorf("step %s has cluster input %+v", s.Name, in)
 				}
 			}

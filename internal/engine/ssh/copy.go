@@ -55,6 +55,26 @@ func (s *Shell) Upload(ctx context.Context, path string) error {
 	return nil
 }
 
+// UploadAside is Upload for a second program, and must precede it. It returns the path by which the processes of the
+// shell's user can run that program.
+func (s *Shell) UploadAside(ctx context.Context, path string) (string, error) {
+	if err := s.Upload(ctx, path); err != nil {
+		return "", err
+	}
+	moved, err := s.Run(ctx, "exec 7<&9 9<&- && echo /proc/$$/fd/7")
+	if err != nil {
+		return "", err
+	}
+	copyPath := asidePath.FindString(moved.Output)
+	if !moved.OK || copyPath == "" {
+		return "", fmt.Errorf("cannot keep the copy: %s", moved.Reason())
+	}
+	return copyPath, nil
+}
+
+// asidePath matches the path that UploadAside prints, among the output of whatever the login has left running.
+var asidePath = regexp.MustCompile(`/proc/\d+/fd/7`)
+
 // createCopy creates the empty file, in a place that has room for size bytes.
 func (s *Shell) createCopy(ctx context.Context, size int64) error {
 	created, err := s.Run(ctx, fmt.Sprintf("%s\ncreate_copy %d", copyScript, size))

@@ -125,7 +125,7 @@ func SudoPrefix(user string) string {
 // it, because with ControlMaster, they share the first one's connection to a jump host.
 func (s *Shell) Start(ctx context.Context, command string) (*worker.Child, error) {
 	s.child.TakeStderr() // what the login has printed is not the reason for a later crash
-	if _, err := s.exchange(ctx, s.printMark("0")+"; "+command+" || exit; exec cat >/dev/null 9<&-"); err != nil {
+	if _, err := s.exchange(ctx, s.printMark("0")+"; "+command+" || exit; exec cat >/dev/null 7<&- 9<&-"); err != nil {
 		s.Close()
 		return nil, err
 	}

@@ -41,6 +41,10 @@ type Config struct {
 	MaxFileStore int64
 	// MaxHAAssets is max_ha_assets of the limits block. It is 0 if that is not set, or is not positive.
 	MaxHAAssets int
+	// MaxCatchup is max_outstanding_catchup in bytes, or 0 if it is not set or cannot be read.
+	MaxCatchup int64
+	// RoutePort is the port of the cluster block, or 0 if it is not set or cannot be read. Nothing else of that block is read.
+	RoutePort int
 	// UniqueTag is unique_tag, or empty if it is not set.
 	UniqueTag string
 	// Accounts are those of the accounts block that have JetStream, by name.
@@ -189,6 +193,9 @@ func (r *reader) readRoot(root *block) error {
 				r.note("%s: jetstream is set more than once; nats-server uses only the last one", s.position)
 			}
 			err = r.readJetStream(s)
+		case "cluster":
+			r.cfg.RoutePort = routePort(s)
+			err = s.checkOutsideJetStream()
 		case "accounts":
 			r.readAccounts(s)
 		case "operator", "operators":
@@ -305,7 +312,7 @@ func (r *reader) readJetStreamBlock(b *block) error {
 var ignoredJetStreamKeys = []string{
 	"strict", "max_memory_store", "max_mem_store", "max_mem", "domain",
 	"prev_key", "prev_ek", "prev_encryption_key", "extension_hint",
-	"max_outstanding_catchup", "max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit",
+	"max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit",
 	"meta_compact", "meta_compact_size", "meta_compact_sync",
 }
 
@@ -321,6 +328,10 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 		return r.readConcurrentIO(s)
 	case "max_file_store", "max_file":
 		r.cfg.MaxFileStore = r.readStorageLimit(s)
+	case "max_outstanding_catchup":
+		if size, valid := storageSize(s.value); valid {
+			r.cfg.MaxCatchup = max(0, size)
+		}
 	case "limits":
 		r.readLimits(s)
 	case "unique_tag":
@@ -342,6 +353,22 @@ func (r *reader) readJetStreamKey(s setting) (err error) {
 			"or newer than nats-server %s", s.position, natsfs.TestedVersion)
 	}
 	return err
+}
+
+// routePort returns the port in a cluster block, or 0. It is the value of port, or that of listen, which may have a host.
+func routePort(cluster setting) int {
+	b, isBlock := cluster.value.(*block)
+	if !isBlock {
+		return 0
+	}
+	for _, key := range []string{"port", "listen"} {
+		text := fmt.Sprint(b.settings[key].value)
+		afterHost := text[strings.LastIndex(text, ":")+1:]
+		if port, err := strconv.ParseUint(afterHost, 10, 16); err == nil {
+			return int(port)
+		}
+	}
+	return 0
 }
 
 // readUniqueTag takes an unresolved variable for a tag that is set, because that needs the larger volume.

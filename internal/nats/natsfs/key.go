@@ -1,6 +1,7 @@
 package natsfs
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -35,10 +36,10 @@ func (k Key) String() string { return "[key]" }
 // GoString hides the key from %#v.
 func (k Key) GoString() string { return k.String() }
 
-// text returns the key as a configuration value.
-func (k Key) text() string { return hex.EncodeToString(k.secret[:]) }
+// Text returns the key as a configuration value.
+func (k Key) Text() string { return hex.EncodeToString(k.secret[:]) }
 
-// keyGen returns nats-server's key derivation function for streams in the global account.
-func (k Key) keyGen() func([]byte) ([]byte, error) {
-	return serverKeyGen(nil, k.text(), upstream.GlobalAccount)
+// keyGen returns nats-server's key derivation function for streams in an account. "" is the global one.
+func (k Key) keyGen(account string) func([]byte) ([]byte, error) {
+	return serverKeyGen(nil, k.Text(), cmp.Or(account, upstream.GlobalAccount))
 }

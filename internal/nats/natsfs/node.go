@@ -23,6 +23,7 @@ const (
 	CommandMetaSnapshot   = "meta-snapshot"   // the node must be the meta leader
 	CommandStreamSnapshot = "stream-snapshot" // of a stream's Raft group
 	CommandFullState      = "full-state"      // ForceWriteFullState of a stream
+	CommandShutdown       = "shutdown"        // as SIGINT does; the process stays until it is killed
 )
 
 // NodeReply is the reply to a NodeCommand.
@@ -114,6 +115,9 @@ func (n *node) execute(c NodeCommand) error {
 		return n.ns.JetStreamSnapshotStream(c.Account, c.Stream)
 	case CommandFullState:
 		return n.writeFullState(c.Account, c.Stream)
+	case CommandShutdown:
+		n.ns.Shutdown()
+		return nil
 	}
 	return fmt.Errorf("unknown command %q", c.Op)
 }

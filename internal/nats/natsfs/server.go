@@ -119,7 +119,7 @@ func (s *Server) natsOptions() *server.Options {
 		SyncAlways:             s.opts.SyncAlways,
 	}
 	if s.opts.Cipher.encrypts() {
-		o.JetStreamKey = s.key.text()
+		o.JetStreamKey = s.key.Text()
 		o.JetStreamCipher = storeCipher(s.opts.Cipher)
 	}
 	return o

@@ -39,7 +39,8 @@ type StoreConfig struct {
 	Retention   Retention
 	Compression Compression
 	Cipher      Cipher
-	Key         Key // needed with a cipher
+	Key         Key    // needed with a cipher
+	Account     string // of the stream, on which its encryption depends; empty for the global one
 	SyncAlways  bool
 	// BlockSize is in bytes; 0 lets nats-server choose. A server uses 1 MB for the meta log and 4 MB for
 	// other Raft logs.
@@ -89,7 +90,7 @@ func openStore(ns *server.Server, dir string, cfg StoreConfig) (*Store, error) {
 	}
 	var keyGen func([]byte) ([]byte, error) // nil for no encryption
 	if cfg.Cipher.encrypts() {
-		keyGen = cfg.Key.keyGen()
+		keyGen = cfg.Key.keyGen(cfg.Account)
 	}
 	fileStoreConfig := cfg.fileStoreConfig(dir)
 	l.setServer(&fileStoreConfig, ns)
@@ -201,6 +202,12 @@ func (s *Store) StoreMsg(subject string, hdr, msg []byte) (uint64, error) {
 	const noTTL = 0
 	seq, _, err := s.ss.StoreMsg(subject, hdr, msg, noTTL)
 	return seq, err
+}
+
+// StoreReplicated stores a message as a replica does, with the sequence and the time that its leader gave it.
+func (s *Store) StoreReplicated(subject string, msg []byte, seq uint64, at time.Time) error {
+	const noTTL, discardNewCheck = 0, false
+	return s.ss.StoreRawMsg(subject, nil, msg, seq, at.UnixNano(), noTTL, discardNewCheck)
 }
 
 // fieldsOf gives access to the unexported fields of m.

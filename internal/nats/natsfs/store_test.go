@@ -358,15 +358,15 @@ func TestKeyIsRedacted(t *testing.T) {
 	cfg := StoreConfig{Name: "S", Key: k}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%x"} {
 		for _, v := range []any{k, cfg, &cfg} {
-			if got := fmt.Sprintf(verb, v); strings.Contains(got, k.text()) {
+			if got := fmt.Sprintf(verb, v); strings.Contains(got, k.Text()) {
 				t.Errorf("%s leaks the key", verb)
 			}
 		}
 	}
-	if s := openServer(t, Options{Cipher: CipherAES}); strings.Contains(strings.Join(s.Warnings(), ""), s.key.text()) {
+	if s := openServer(t, Options{Cipher: CipherAES}); strings.Contains(strings.Join(s.Warnings(), ""), s.key.Text()) {
 		t.Error("the log leaks the key")
 	}
-	if k.text() == NewKey().text() {
+	if k.Text() == NewKey().Text() {
 		t.Error("NewKey returned the same key twice")
 	}
 }

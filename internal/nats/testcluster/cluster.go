@@ -1,5 +1,5 @@
 // Package testcluster runs a JetStream cluster of nats-server processes on the loopback
-// interface. The servers exit when the process that started them does.
+// interface, or one server of a cluster that spans several hosts. The servers exit when the process that started them does.
 //
 // Each server runs with its store as the working directory. The store is opened once and never
 // accessed by path again. The configuration contains credentials, so it is passed through a pipe
@@ -7,6 +7,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -17,6 +18,9 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"storebench/internal/nats/natsfs"
+	"storebench/internal/profiles/workload"
 )
 
 // Size is the number of servers in the clusters of the probes, and the fewest that survive the loss of one.
@@ -38,6 +42,13 @@ type Options struct {
 	MaxConcurrentIO int
 	// Cipher is chacha or aes, or empty for none.
 	Cipher string
+	// Key is that of the Cipher. If it is zero, a random key is used.
+	Key natsfs.Key `json:"-"`
+	// MaxCatchup is max_outstanding_catchup in bytes, or 0 for the default.
+	MaxCatchup int64 `json:",omitempty"`
+	// Member, if set, makes the only server a member of a cluster whose other servers are started elsewhere. Otherwise an
+	// only server runs without a cluster.
+	Member *Member `json:"-"`
 	// SyncAlways sets sync_interval: always. Otherwise SyncInterval is used; 0 means the default of
 	// 2 minutes.
 	SyncAlways   bool
@@ -72,13 +83,18 @@ type Cluster struct {
 
 // Start starts the servers. Use WaitFormed to wait until they form a cluster.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
-	c := &Cluster{opts: opts, name: "storebench-" + randomHex(4), password: randomHex(16)}
+	c := &Cluster{opts: opts, name: NewName(), password: randomHex(16)}
 	if opts.Cipher != "" {
-		c.key = randomHex(32)
+		c.key = cmp.Or(opts.Key, natsfs.NewKey()).Text()
+	}
+	first := 0
+	if opts.Member != nil {
+		c.name = opts.Member.Cluster
+		first = opts.Member.Index
 	}
 	var err error
 	for i, store := range opts.Stores {
-		n := &Node{cluster: c, Name: fmt.Sprintf("%s-%d", c.name, i)}
+		n := &Node{cluster: c, Name: ServerName(c.name, first+i)}
 		if i < len(opts.Logs) {
 			n.logWriter = opts.Logs[i]
 		}
@@ -94,6 +110,24 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 		return nil, errors.Join(err, c.Close(ctx))
 	}
 	return c, nil
+}
+
+// NewName returns a name that no other cluster has.
+func NewName() string { return "storebench-" + randomHex(4) }
+
+// ServerName returns the name of server i of a cluster.
+func ServerName(cluster string, i int) string { return fmt.Sprintf("%s-%d", cluster, i) }
+
+// SetStorage sets the options that follow from the settings of a server, for a version of nats-server. The empty version is
+// the embedded one.
+func (o *Options) SetStorage(server workload.Server, version string) {
+	if version == "" || natsfs.HasMaxConcurrentIO(version) {
+		o.MaxConcurrentIO = server.Semaphore
+	}
+	o.SyncAlways = server.SyncAlways()
+	if server.Encrypted() {
+		o.Cipher = server.Cipher
+	}
 }
 
 // launch starts all servers on free ports.

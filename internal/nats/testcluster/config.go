@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// loopback is the only address that the servers listen on.
+// loopback is the only address that the servers listen on, except for the routes of a Member.
 const loopback = "127.0.0.1"
 
 // maxFileStore is effectively unlimited. The caller manages free space, and without an explicit
@@ -51,6 +51,38 @@ func freePorts(n int) (ports []int, err error) {
 // nats-server parse an unquoted one as a number.
 func (n *Node) config() string {
 	c := n.cluster
+	tags := []string{n.Name}
+	var cluster string
+	switch {
+	case c.opts.Member != nil:
+		tags = append(tags, c.opts.Member.Tags...)
+		cluster = c.opts.Member.config(len(c.opts.Inherit))
+	case len(c.nodes) > 1:
+		cluster = n.clusterConfig()
+	}
+	own := n.ports.Load()
+	return fmt.Sprintf(`server_name: %q
+server_tags: [ "%s" ]
+listen: "%s:%d"
+http: "%s:%d"
+max_payload: 8MB
+accounts {
+  %s { jetstream: enabled, users: [ { user: bench, password: %q } ] }
+  SYSTEM { users: [ { user: system, password: %q } ] }
+}
+system_account: SYSTEM
+%s%sjetstream {
+  store_dir: "."
+  max_file_store: %d
+  max_memory_store: 64MB
+%s}
+`, n.Name, strings.Join(tags, `", "`), loopback, own.client, loopback, own.monitor, Account, c.password, c.password,
+		c.profilingConfig(own), cluster, int64(maxFileStore), c.storeConfig())
+}
+
+// clusterConfig returns the cluster block of a server whose peers are on loopback.
+func (n *Node) clusterConfig() string {
+	c := n.cluster
 	var routes []string
 	from := slices.Index(c.nodes, n)
 	advertise := ""
@@ -64,32 +96,14 @@ func (n *Node) config() string {
 		}
 		routes = append(routes, fmt.Sprintf("nats-route://route:%s@%s", c.password, address))
 	}
-	own := n.ports.Load()
-	return fmt.Sprintf(`server_name: %q
-server_tags: [ %q ]
-listen: "%s:%d"
-http: "%s:%d"
-max_payload: 8MB
-accounts {
-  %s { jetstream: enabled, users: [ { user: bench, password: %q } ] }
-  SYSTEM { users: [ { user: system, password: %q } ] }
-}
-system_account: SYSTEM
-%scluster {
+	return fmt.Sprintf(`cluster {
   name: %q
   listen: "%s:%d"
   compression: off
 %s  authorization { user: route, password: %q, timeout: 10 }
   routes: [ %s ]
 }
-jetstream {
-  store_dir: "."
-  max_file_store: %d
-  max_memory_store: 64MB
-%s}
-`, n.Name, n.Name, loopback, own.client, loopback, own.monitor, Account, c.password, c.password,
-		c.profilingConfig(own), c.name, loopback, own.route, advertise, c.password, strings.Join(routes, ", "),
-		int64(maxFileStore), c.storeConfig())
+`, c.name, loopback, n.ports.Load().route, advertise, c.password, strings.Join(routes, ", "))
 }
 
 // profilingConfig returns the prof_port line, or "" if profilingConfig is off.
@@ -105,6 +119,9 @@ func (c *Cluster) storeConfig() string {
 	var b strings.Builder
 	if c.opts.MaxConcurrentIO > 0 {
 		fmt.Fprintf(&b, "  max_concurrent_io: %d\n", c.opts.MaxConcurrentIO)
+	}
+	if c.opts.MaxCatchup > 0 {
+		fmt.Fprintf(&b, "  max_outstanding_catchup: %d\n", c.opts.MaxCatchup)
 	}
 	if c.opts.Cipher != "" {
 		fmt.Fprintf(&b, "  cipher: %s\n  key: %q\n", c.opts.Cipher, c.key)

@@ -77,6 +77,12 @@ func (n *Node) MetaLeader(ctx context.Context) (string, error) {
 	return m.Leader, err
 }
 
+// Healthy reports whether the server passes the health check of a startup probe: it is current in all its Raft groups.
+func (n *Node) Healthy(ctx context.Context) bool {
+	health, err := query(ctx, n, (*monitor.Server).Healthz)
+	return err == nil && health.Reasons() == nil
+}
+
 // Streams returns this server's replicas of the streams in Account.
 func (n *Node) Streams(ctx context.Context) ([]monitor.Stream, error) {
 	jsz, err := query(ctx, n, (*monitor.Server).Jsz)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"storebench/internal/nats/corruption"
+	"storebench/internal/nats/natsfs"
 	"storebench/internal/nats/serverlog"
 	"storebench/internal/sys/reexec"
 )
@@ -112,7 +113,8 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	c := n.cluster
 	cmd := exec.Command(path, Command)
 	cmd.SysProcAttr = reexec.NewProcessGroup()
-	cmd.ExtraFiles = append(slices.Clone(c.opts.Inherit), n.dir)
+	inherited := slices.Concat(c.opts.Inherit, c.opts.Member.files())
+	cmd.ExtraFiles = append(slices.Clone(inherited), n.dir)
 	cmd.Env = append(os.Environ(), c.opts.Environment...)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -136,7 +138,7 @@ func (n *Node) spawn() (*process, io.Reader, error) {
 	go p.readReplies(stdout)
 	t := serverSpec{
 		Config: n.config(), SlowLogThreshold: c.opts.SlowLogThreshold,
-		Program: c.opts.Program, Inherited: len(c.opts.Inherit),
+		Program: c.opts.Program, Inherited: len(inherited),
 	}
 	go func() { _ = json.NewEncoder(stdin).Encode(t) }() // start detects a process that does not read it
 	return p, stderr, nil
@@ -319,6 +321,24 @@ func (n *Node) Do(ctx context.Context, command, result any) error {
 func (n *Node) Kill(ctx context.Context) error {
 	n.kill()
 	return n.waitExit(ctx)
+}
+
+// Shutdown stops the server cleanly, which writes the snapshots from which a new server is caught up. If ctx ends first,
+// it kills the server.
+func (n *Node) Shutdown(ctx context.Context) error {
+	p := n.currentProcess()
+	if n.Err() != nil || p.killed.Load() {
+		return n.Kill(ctx)
+	}
+	if !p.supervised {
+		err := n.Do(ctx, natsfs.NodeCommand{Op: natsfs.CommandShutdown}, new(natsfs.NodeReply))
+		return errors.Join(err, n.Kill(ctx))
+	}
+	p.killed.Store(true)
+	if server, err := os.FindProcess(n.PID()); err == nil && server.Signal(os.Interrupt) == nil {
+		_ = n.waitExit(ctx) // Kill reports the same
+	}
+	return n.Kill(ctx)
 }
 
 // Restart starts a killed server with the same ports and store.

@@ -15,6 +15,9 @@ import (
 // Command is the hidden subcommand that runs one server of a cluster.
 const Command = "raft-server"
 
+// firstInherited is the descriptor of the first file that a child inherits beside its standard streams.
+const firstInherited = 3
+
 // serverSpec describes the server to run. A server process reads it from the first line of its stdin.
 type serverSpec struct {
 	Config           string        `json:"config"` // contents, not a path
@@ -46,7 +49,7 @@ func Serve(stdin io.Reader, stdout io.Writer, embedded ServeFunc) error {
 		}
 	}
 	// The parent does not set the directory, because it would block on a hung volume.
-	store := os.NewFile(uintptr(3+t.Inherited), "the store directory")
+	store := os.NewFile(uintptr(firstInherited+t.Inherited), "the store directory")
 	if err := errors.Join(store.Chdir(), store.Close()); err != nil {
 		return err
 	}
@@ -65,11 +68,11 @@ func supervise(t serverSpec, commands io.Reader, replies io.Writer) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(t.Program, "-c", fmt.Sprintf("/dev/fd/%d", 3+t.Inherited))
+	cmd := exec.Command(t.Program, "-c", fmt.Sprintf("/dev/fd/%d", firstInherited+t.Inherited))
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = childProcAttr()
 	for i := range t.Inherited {
-		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(3+i), "inherited"))
+		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(firstInherited+i), "inherited"))
 	}
 	cmd.ExtraFiles = append(cmd.ExtraFiles, config)
 	err = cmd.Start()

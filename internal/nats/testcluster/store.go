@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+
+	"storebench/internal/upstream"
 )
 
 // openStore keeps the store directory open, because its path may be replaced later.
@@ -22,6 +25,11 @@ func (n *Node) closeStore() {
 		_ = n.store.Close()
 		_ = n.dir.Close()
 	}
+}
+
+// StreamDir returns the directory of a stream of Account, in the store directory of a server.
+func StreamDir(store, stream string) string {
+	return filepath.Join(store, upstream.JetStreamDir, Account, upstream.StreamsDir, stream)
 }
 
 // Wipe empties the store of a killed server.

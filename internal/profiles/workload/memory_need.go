@@ -61,7 +61,7 @@ func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
 	for _, server := range w.EachServer() {
 		steady, least := server.steadyMemory()
 		c := server.Catchup()
-		speed := min(leaders*reads, writes, server.fastestCopy())
+		speed := min(leaders*reads, writes, server.FastestCopy())
 		if w.Server.ReusesWriteBuffers {
 			speed = min(speed, inFlightSpeed)
 		}
@@ -125,9 +125,9 @@ func receivedMemory(bytes, speed float64) MemoryLimits {
 	return MemoryLimits{min(bytes, speed*ReceivedBlockTime.Seconds()), min(garbageFactor*bytes, speed*garbageTime.Seconds())}
 }
 
-// fastestCopy returns the bytes per second that the server is assumed to receive at most, on any volume and with any
+// FastestCopy returns the bytes per second that the server is assumed to receive at most, on any volume and with any
 // CPUs. For large messages that is about what a network of 10 Gbit/s carries.
-func (w Workload) fastestCopy() (fastest float64) {
+func (w Workload) FastestCopy() (fastest float64) {
 	const secondsPerByte, secondsPerMessage = 1e-9, 2e-6
 	for _, g := range w.Streams {
 		if g.Replicated() {

@@ -165,15 +165,21 @@ func (k Kernel) OOMKills() int64 {
 		return 0
 	}
 	for _, g := range groups.Memory { // in v2, the controller may be enabled only for an ancestor
-		file := "memory.oom_control"
-		if g.unified {
-			file = "memory.events"
-		}
-		if kills, ok := g.readFields(file)["oom_kill"]; ok {
+		if kills, ok := g.OOMKills(); ok {
 			return kills
 		}
 	}
 	return 0
+}
+
+// OOMKills is Kernel.OOMKills for one cgroup. ok is false if that has no memory controller.
+func (c Cgroup) OOMKills() (kills int64, ok bool) {
+	file := "memory.oom_control"
+	if c.unified {
+		file = "memory.events"
+	}
+	kills, ok = c.readFields(file)["oom_kill"]
+	return kills, ok
 }
 
 // IOLimits returns the I/O limits in the format of v2's io.max: "8:0 rbps=max wiops=100". A device

@@ -1,4 +1,4 @@
-// Package linux reads information about processes and cgroups from /proc and /sys. It hides the
+// Package linux reads information about processes and cgroups from /proc and /sys, and limits memory. It hides the
 // differences between cgroup v1, v2 and hybrid systems.
 //
 // Nothing is cached. Unavailable values are 0 unless an error is returned. On other operating

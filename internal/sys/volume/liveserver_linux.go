@@ -18,7 +18,6 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"github.com/prometheus/procfs"
 
-	"storebench/internal/sys/linux"
 	"storebench/internal/upstream"
 )
 
@@ -53,8 +52,7 @@ const inspectTimeout = 2 * time.Second
 
 // inspectServers returns the running servers that may use JetStream. complete is false after a timeout.
 func inspectServers(locate StoreLocator) (servers []*serverProcess, complete bool) {
-	pids, _ := linux.Host.Processes() // searchOpenFiles has reported the error
-	pids = slices.DeleteFunc(pids, func(pid int) bool { return !strings.HasPrefix(linux.Host.Name(pid), "nats-server") })
+	pids := ServerProcesses()
 	timeout := time.After(inspectTimeout)
 	found := make(chan *serverProcess, len(pids))
 	for _, pid := range pids {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"storebench/internal/sys/linux"
 	"storebench/internal/upstream"
 )
 
@@ -105,6 +106,15 @@ func LiveStores(ctx context.Context, dir string, locate StoreLocator) (StoreSear
 	}
 	slices.SortStableFunc(s.result.Stores, func(a, b LiveStore) int { return cmp.Compare(a.Path, b.Path) })
 	return s.result, err
+}
+
+// ServerProcesses returns the process IDs of the running nats-servers that this user can see.
+func ServerProcesses() []int {
+	if StoreSearchRoot != "" {
+		return nil
+	}
+	pids, _ := linux.Host.Processes() // LiveStores reports the error
+	return slices.DeleteFunc(pids, func(pid int) bool { return !strings.HasPrefix(linux.Host.Name(pid), "nats-server") })
 }
 
 // storeSearcher is the state of one call of LiveStores.

@@ -100,6 +100,22 @@ func Flush(ctx context.Context, dirs []string) error {
 	return b.finish()
 }
 
+// FlushFull is Flush for the full blocks of one store.
+func FlushFull(dir string) error {
+	blocks := Blocks(dir)
+	var b batch
+	b.start(context.Background(), blocks[:max(0, len(blocks)-1)])
+	return b.finish()
+}
+
+// EvictNext evicts the block of a store that follows its oldest, unless that is its newest.
+func EvictNext(dir string) error {
+	if blocks := Blocks(dir); len(blocks) > 2 {
+		return withFile(blocks[1], volume.EvictCache)
+	}
+	return nil
+}
+
 // Throttle waits for the writeback that is under way in the store in dir, and then starts that of the blocks which have
 // changed since. A writer that calls it regularly can go no faster than the volume, as if it had reached the kernel's
 // limit of dirty pages. Throttle blocks while the volume hangs.

@@ -28,6 +28,10 @@ func AsUsage(err error) error {
 // IsUsage reports whether err was made by Usagef or AsUsage.
 func IsUsage(err error) bool { return errors.As(err, new(usageError)) }
 
+// ErrNoVerdict starts the error of a command that has found, before it measured anything, that the hosts lack what a
+// verdict needs.
+var ErrNoVerdict = errors.New("no verdict")
+
 // ErrInterrupted means that the user interrupted the command. [Message] returns "" for it.
 var ErrInterrupted = errors.New("interrupted")
 

@@ -1,0 +1,5 @@
+package evaluate
+
+import "time"
+
+const LevelTime = 40 * time.Second
