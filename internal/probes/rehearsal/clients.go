@@ -18,6 +18,7 @@ import (
 	"storebench/internal/probes/activity"
 	"storebench/internal/probes/blocking"
 	"storebench/internal/probes/load"
+	"storebench/internal/sys/randdata"
 )
 
 const (
@@ -90,6 +91,20 @@ func (c *clients) createStreams(ctx context.Context) (err error) {
 			return fmt.Errorf("create a stream with %d replicas: %w", s.Group.Replicas, err)
 		}
 		return nil
+	})
+}
+
+// publishLast completes the streams. A Raft group without any entry may take no snapshot, and a new server would then not
+// learn of the other messages.
+func (c *clients) publishLast(ctx context.Context) error {
+	return c.eachStream(ctx, func(ctx context.Context, s *stream) error {
+		if s.last == 0 {
+			return nil
+		}
+		return jsload.Retry(ctx, func(ctx context.Context) error {
+			_, err := c.js.Publish(ctx, s.subjectOf(s.last), randdata.New(int(s.Group.Size)))
+			return err
+		})
 	})
 }
 

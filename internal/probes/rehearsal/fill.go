@@ -33,7 +33,7 @@ func (h *host) fill(ctx context.Context, now time.Time) error {
 }
 
 func (h *host) fillStream(ctx context.Context, s *stream, now time.Time) error {
-	if s.last == 0 {
+	if s.last < 2 {
 		return nil
 	}
 	dir := h.dirOf(s)
@@ -54,13 +54,14 @@ func (h *host) fillStream(ctx context.Context, s *stream, now time.Time) error {
 }
 
 // writeMessages stores the messages of s with the ages that its rate gives them. A server reads the recent ones at each start.
+// It leaves out the last one; see clients.publishLast.
 func (s *stream) writeMessages(ctx context.Context, store *natsfs.Store, now time.Time) error {
 	const oldest = 10 * 365 * 24 * time.Hour
 	maxAge := cmp.Or(time.Duration(s.Group.Config.MaxAge), oldest)
 	interval := units.FromSeconds(min(1/s.rate(), maxAge.Seconds()/float64(s.last)))
 	payload := make([]byte, s.Group.Size)
 	perChunk := max(1, fillChunk/s.RecordSize())
-	for seq := int64(1); seq <= s.last; seq++ {
+	for seq := int64(1); seq < s.last; seq++ {
 		randdata.Fill(payload)
 		at := now.Add(-time.Duration(s.last-seq) * interval)
 		if err := store.StoreReplicated(s.subjectOf(seq), payload, uint64(seq), at); err != nil {

@@ -225,6 +225,10 @@ func (pl *plan) footprint() probes.Footprint {
 // describe records how the plan differs from production.
 func (pl *plan) describe(r *measure.Rehearsal) {
 	r.Target = pl.target
+	r.GoMemLimit = int64(pl.Workload.Server.GoMemLimit)
+	if pl.Workload.Server.HasMemoryLimit() {
+		r.MemoryLimit = int64(pl.Workload.Server.Memory)
+	}
 	var full float64
 	var copied int
 	for _, s := range pl.on(pl.target) {
@@ -247,7 +251,7 @@ func (pl *plan) describe(r *measure.Rehearsal) {
 	for _, s := range pl.streams {
 		isReduced := s.bytes() < s.full
 		r.Reduced = r.Reduced || isReduced
-		addGap(measure.SmallStreams, isReduced && s.bytes() < leastBlocks*float64(s.blockSize))
+		addGap(measure.SmallStreams, isReduced && (s.bytes() < leastBlocks*float64(s.blockSize) || s.messages() < int64(s.Keys)))
 		size, _ := s.Group.FullSize()
 		addGap(measure.NoBacklog, isQueue(s.Group) && size > 0)
 		for _, c := range s.Group.Consumers {

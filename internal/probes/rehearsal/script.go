@@ -207,11 +207,13 @@ func (s *script) setUp(ctx context.Context) error {
 			return s.on(ctx, director, s.clients.createStreams)
 		},
 		func() error { return awaitReady("create the streams", s.plan.streams) },
+		func() error { return s.on(ctx, director, s.clients.publishLast) },
+		func() error { return s.awaitFilled(ctx) },
 		// A clean shutdown writes the snapshots from which the new server is caught up, and frees the memory of the setup.
 		func() error { return s.onAll(ctx, s.shutDown) },
 		func() error { return s.onAll(ctx, func(context.Context) error { return s.host.restart() }) },
 		func() error { return awaitReady("start with their streams", s.plan.streams) },
-		s.checkFilled,
+		func() error { return s.awaitFilled(ctx) },
 		func() error {
 			return s.on(ctx, director, func(ctx context.Context) error { return s.clients.prepare(ctx, s.cluster) })
 		},
@@ -241,16 +243,20 @@ func (s *script) shutDown(ctx context.Context) error {
 	return s.host.node.Shutdown(ctx)
 }
 
-// checkFilled returns an error unless every replica has recovered the messages that its host has written.
-func (s *script) checkFilled() error {
+// awaitFilled waits until every replica has the messages with which its stream starts.
+func (s *script) awaitFilled(ctx context.Context) error {
+	var lasts []int64
 	for _, stream := range s.plan.streams {
-		for _, server := range stream.holders {
-			if missing := s.latest.missing(server, stream, stream.last); missing > 0 {
-				return fmt.Errorf("the server of %s lacks %d of the messages that a stream was filled with", s.Names[server], missing)
-			}
-		}
+		lasts = append(lasts, stream.last)
 	}
-	return nil
+	err := s.await(ctx, verifyTimeout, func() bool {
+		missing, _ := s.compare(lasts)
+		return slices.Max(missing) == 0
+	})
+	if errors.Is(err, errTimeout) {
+		return errors.New("the servers did not recover the messages with which their streams were filled")
+	}
+	return err
 }
 
 // phaseFunc runs a phase, and fills in what only it can observe.
@@ -346,31 +352,47 @@ func (s *script) rejoin(ctx context.Context, p *measure.Phase) error {
 	if err := s.on(ctx, target, func(context.Context) error { return s.host.restart() }); err != nil {
 		return err
 	}
-	// A survey takes the locks of the stores, so the others are asked only once the target calls itself healthy.
+	err := s.awaitCatchup(ctx)
+	if err == nil && p.Name == measure.ReplacePhase {
+		err = s.on(ctx, target, func(context.Context) error { return probes.Syncfs(s.env.Dir) })
+	}
+	p.Took = s.now.Sub(start).Seconds()
+	if err != nil {
+		return err
+	}
+	s.acks.endOutage(time.Now().Add(settleTime))
+	return s.pause(ctx, 2*settleTime)
+}
+
+// awaitCatchup waits until the target is healthy, and has every message that the others had a moment before.
+func (s *script) awaitCatchup(ctx context.Context) error {
+	target := s.plan.target
+	streams := s.plan.on(target)
 	var earlier survey
-	for s.latest = nil; earlier == nil || !s.latest.hasCaughtUp(target, s.plan.on(target), earlier); {
-		if s.now.Sub(start) > catchupTimeout {
-			p.Took = s.now.Sub(start).Seconds()
-			return errTimeout
-		}
-		earlier = s.latest
+	for start := s.now; ; {
+		isLate := s.now.Sub(start) > catchupTimeout
 		isHealthy := blocking.Sleep(ctx, pollInterval) == nil && s.env.Index == target && s.host.node.Healthy(ctx)
 		health, err := s.meet(ctx, serverState{Healthy: isHealthy}, nil)
-		if err == nil && health[target].Healthy {
-			err = s.survey(ctx)
-		}
 		if err != nil {
 			return err
 		}
-	}
-	if p.Name == measure.ReplacePhase {
-		if err := s.on(ctx, target, func(context.Context) error { return probes.Syncfs(s.env.Dir) }); err != nil {
+		// A survey takes the locks of the stores, so the others are asked only once the target calls itself healthy.
+		if !health[target].Healthy && !isLate {
+			continue
+		}
+		if err := s.survey(ctx); err != nil {
 			return err
 		}
+		if s.latest[target].Healthy && len(s.latest.behind(target, streams, earlier)) == 0 {
+			return nil
+		}
+		if isLate {
+			s.result.Problem = fmt.Sprintf("after %v, the server of %s had not caught up with %d of its %d streams",
+				catchupTimeout, s.Names[target], len(s.latest.behind(target, streams, s.latest)), len(streams))
+			return errTimeout
+		}
+		earlier = s.latest
 	}
-	p.Took = s.now.Sub(start).Seconds()
-	s.acks.endOutage(time.Now().Add(settleTime))
-	return s.pause(ctx, 2*settleTime)
 }
 
 // replace starts the target with an empty store.

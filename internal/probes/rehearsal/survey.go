@@ -95,16 +95,13 @@ func (v survey) fullest(s *stream) (fullest replicaState) {
 	return fullest
 }
 
-// hasCaughtUp reports whether a server is healthy, and has every message of the streams that any server had earlier.
-func (v survey) hasCaughtUp(server int, streams []*stream, earlier survey) bool {
-	for _, s := range streams {
+// behind returns those of the streams of which a server lacks a message that any server had earlier.
+func (v survey) behind(server int, streams []*stream, earlier survey) []*stream {
+	return slices.DeleteFunc(slices.Clone(streams), func(s *stream) bool {
 		own, found := v[server].Replicas[s.Name]
 		isAhead := func(other serverState) bool { return other.Replicas[s.Name].Last > own.Last }
-		if !found || earlier.leaderOf(s) < 0 || slices.ContainsFunc(earlier, isAhead) {
-			return false
-		}
-	}
-	return v[server].Healthy
+		return found && earlier.leaderOf(s) >= 0 && !slices.ContainsFunc(earlier, isAhead)
+	})
 }
 
 // missing returns how many messages a server's replica of s lacks. acked is the least that its last sequence must be.

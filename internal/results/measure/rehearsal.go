@@ -12,6 +12,9 @@ type Rehearsal struct {
 	Started time.Time `json:"started,omitzero"` // of the load, by the clock of the host that generated it
 	// Server is the version of nats-server, or empty for the embedded one.
 	Server string `json:"nats_server,omitempty"`
+	// MemoryLimit and GoMemLimit are those of each server in bytes, or 0 if it had none.
+	MemoryLimit int64 `json:"memory_limit_bytes,omitempty"`
+	GoMemLimit  int64 `json:"gomemlimit_bytes,omitempty"`
 	// Links has each direction between two hosts. It is empty for one volume.
 	Links []Link `json:"links,omitempty"`
 	// Target is the server that was killed, restarted and replaced.
@@ -47,7 +50,7 @@ type Gap string
 
 // The gaps.
 const (
-	SmallStreams Gap = "small-streams" // the volumes had no room for several blocks of each stream
+	SmallStreams Gap = "small-streams" // the volumes had no room for several blocks of each stream, or for all its keys
 	FewColdLoads Gap = "few-cold-loads"
 	FewerStreams Gap = "fewer-streams" // the replaced server held fewer streams than the busiest one may
 	NoOldReads   Gap = "no-old-reads"  // consumers and gets read only new messages
