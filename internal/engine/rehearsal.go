@@ -60,7 +60,7 @@ func checkAndRehearse(ctx context.Context, req Request) (*results.Check, error) 
 		return nil, err
 	}
 
-	observed := &measure.Rehearsal{Problem: "it did not start, because the check had ended early"}
+	observed := &measure.Rehearsal{Problem: "It did not start, because the check had ended early"}
 	if !slices.ContainsFunc(check.Volumes, preventsRehearsal) {
 		sizeRehearsal(probe, check, links, req.Reserve)
 		observed = rehearse(ctx, req.Runner, probe, steadyTime, check)
@@ -205,7 +205,7 @@ func rehearse(
 		})
 	}
 	if err != nil {
-		return &measure.Rehearsal{Problem: "it did not start: " + cmderr.Message(err)}
+		return &measure.Rehearsal{Problem: "It did not start: " + cmderr.Message(err)}
 	}
 	check.Recording().Ended = result.Ended
 	for i, rec := range recordingsOf(result) {
@@ -223,7 +223,7 @@ func rehearse(
 		}
 	}
 	if result.Rehearsal == nil {
-		return &measure.Rehearsal{Problem: "it ended before its first phase: " + firstIncident(result)}
+		return &measure.Rehearsal{Problem: "It ended before its first phase: " + firstIncident(result)}
 	}
 	return result.Rehearsal
 }

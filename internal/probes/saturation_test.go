@@ -126,7 +126,9 @@ func (m *meeting) Arrive() <-chan struct{} {
 	return arrived
 }
 
-func (*meeting) Exchange(context.Context, string) ([]string, error) { return nil, errors.ErrUnsupported }
+func (*meeting) Exchange(context.Context, string) ([]string, error) {
+	return nil, errors.ErrUnsupported
+}
 
 func (*meeting) Stop() {}
 

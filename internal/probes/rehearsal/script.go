@@ -387,7 +387,7 @@ func (s *script) awaitCatchup(ctx context.Context) error {
 			return nil
 		}
 		if isLate {
-			s.result.Problem = fmt.Sprintf("after %v, the server of %s had not caught up with %d of its %d streams",
+			s.result.Problem = fmt.Sprintf("After %v, the server of %s had not caught up with %d of its %d streams",
 				catchupTimeout, s.Names[target], len(s.latest.behind(target, streams, s.latest)), len(streams))
 			return errTimeout
 		}
@@ -476,7 +476,7 @@ func (s *script) verify(ctx context.Context) error {
 	case err != nil && !errors.Is(err, errTimeout):
 		return err
 	case !s.latest.allAnswered():
-		s.result.Problem = "a server did not say which messages it has"
+		s.result.Problem = "A server did not say which messages it has"
 	default:
 		s.result.Verification = &v
 	}

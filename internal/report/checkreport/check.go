@@ -31,8 +31,9 @@ type Builder struct {
 	// whole is Verdict with the problems of any other volumes.
 	whole evaluate.Verdict
 	// These take many evaluations, so each is computed once, and only if a report needs it.
-	fixes    func() (least, whole capacity.Fix)
-	headroom func() *capacity.Headroom
+	fixes     func() (least, whole capacity.Fix)
+	headroom  func() *capacity.Headroom
+	rehearsal func() *RehearsalJSON
 }
 
 // NewBuilder evaluates a run.
@@ -43,6 +44,7 @@ func BuilderOf(run *results.Run, v evaluate.Verdict) Builder {
 	judged := evaluate.Judged{Run: run, Verdict: v}
 	r := Describer(run, v)
 	r.headroom = sync.OnceValue(func() *capacity.Headroom { return capacity.HeadroomOf(run, v) })
+	r.rehearsal = sync.OnceValue(func() *RehearsalJSON { return summarizeRehearsal(run) })
 	r.ServerLoss = capacity.ClusterOf(run)
 	r.recovery = capacity.RecoveryOf(run.Whole())
 	r.Situations = capacity.SituationsOf(judged, []evaluate.Judged{judged}, nil)
@@ -51,7 +53,11 @@ func BuilderOf(run *results.Run, v evaluate.Verdict) Builder {
 
 // Describer returns a Builder that only puts the findings of a verdict into words. It has no tables of its own.
 func Describer(run *results.Run, v evaluate.Verdict) Builder {
-	return Builder{Run: run, Verdict: v, whole: v, fixes: lazyFixes(run, v), headroom: func() *capacity.Headroom { return nil }}
+	return Builder{
+		Run: run, Verdict: v, whole: v, fixes: lazyFixes(run, v),
+		headroom:  func() *capacity.Headroom { return nil },
+		rehearsal: func() *RehearsalJSON { return nil },
+	}
 }
 
 // Of evaluates a check.
@@ -136,6 +142,8 @@ func (r Builder) headlineProblem() Problem {
 		return missing
 	case len(r.Verdict.Problems()) > 0:
 		return r.Describe(r.LeadingFinding())
+	case r.rehearsedPass() != "":
+		return Problem{Claim: Stating(r.rehearsedPass())}
 	}
 	predicate := "can sustain the workload"
 	switch {
@@ -204,7 +212,7 @@ func (r Builder) Caveats() (lines page.Lines) {
 		}
 		caveats = append(caveats, "it is unknown whether "+subject+" is durable; the details say why")
 	}
-	return slices.Concat(lines, prose.SentenceLines("Caveat", caveats), prose.SentenceLines("Assumes", r.assumed()))
+	return slices.Concat(lines, r.rehearsalLines(), prose.SentenceLines("Caveat", caveats), prose.SentenceLines("Assumes", r.assumed()))
 }
 
 // describePromise returns what the verdict claims about real servers. It returns "" unless the run qualifies a volume
@@ -239,6 +247,7 @@ func (r Builder) SummaryParts() []page.Part {
 		r.gateParts(),
 		report.CatchupParts(&r.Run.Recording),
 		[]page.Part{r.LatencyPart(), r.serversPart(), r.SituationsPart(slices.DeleteFunc(r.ProblemRows(), hasLatencyRow))},
+		[]page.Part{r.rehearsalPart()},
 		[]page.Part{page.BulletList(NotesTitle, r.MainNotes()...), {Charts: r.MainCharts()}})
 }
 

@@ -73,7 +73,7 @@ func (r Builder) SituationsPart(problems []ProblemRow) page.Part {
 		addSituationRow(&p, outcome, s.Used(), r.remarkOn(s), SituationNames[s.Kind], needs, has, prose.FormatKnownUtilization(s.Used()))
 	}
 	for _, row := range problems {
-		if r.Situations.Of(row.Finding) == nil {
+		if r.Situations.Of(row.Finding) == nil && row.Rule != evaluate.RuleRehearsal { // which has a table of its own
 			needs, has := FormatProblem(row.Finding)
 			remark := row.where
 			if has == "" || !row.IsFault() {

@@ -40,6 +40,8 @@ type SummaryJSON struct {
 	Forecast *capacity.Forecast       `json:"forecast,omitempty"`
 	// Recovery is nil unless the run shows the capacity of a volume.
 	Recovery *capacity.Recovery `json:"recovery"`
+	// Rehearsal is set if the check had one.
+	Rehearsal *RehearsalJSON `json:"rehearsal,omitempty"`
 	// ServerLoss is set if the run has tested the busiest server of a cluster.
 	ServerLoss *capacity.ServerLoss `json:"server_loss,omitempty"`
 	Notes      []string             `json:"notes"`
@@ -108,6 +110,7 @@ func (r Builder) Summary() SummaryJSON {
 		Headroom:     r.headroom(),
 		Demand:       v.Demand,
 		Recovery:     r.recovery,
+		Rehearsal:    r.rehearsal(),
 		ServerLoss:   r.ServerLoss,
 		Notes:        WithAssumptions(r.assumed(), r.MainNotes()),
 		Thresholds:   thresholdsJSON(v),

@@ -93,7 +93,7 @@ func (r volumesBuilder) describeVolumes() string {
 func (r volumesBuilder) summaryParts() []page.Part {
 	return slices.Concat(
 		r.Worst.gateParts(),
-		[]page.Part{r.volumesPart(), r.Worst.SituationsPart(r.problemRows())},
+		[]page.Part{r.volumesPart(), r.Worst.SituationsPart(r.problemRows()), r.Worst.rehearsalPart()},
 		[]page.Part{page.BulletList(NotesTitle, r.notes(Builder.MainNotes)...), {Charts: r.charts()}})
 }
 

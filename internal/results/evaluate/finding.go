@@ -35,6 +35,11 @@ type Finding struct {
 	Bound float64      `json:"bound,omitempty"`
 	Cause *cause.Cause `json:"cause,omitempty"`
 
+	// Bottleneck is set for a problem in a phase of RuleRehearsal. otherSetup reports that the run stands for another load or
+	// other servers than those that had it.
+	Bottleneck *Bottleneck `json:"bottleneck,omitempty"`
+	otherSetup bool
+
 	Incident *results.Incident `json:"incident,omitempty"` // of RuleIncident
 	Slowdown *Slowdown         `json:"slowdown,omitempty"` // of RuleSlowdown
 	Stalls   *Stalls           `json:"stalls,omitempty"`   // of RuleStalls

@@ -58,18 +58,37 @@ func WholeBackendFactor(run *results.Run, c Capacity) float64 {
 }
 
 // ReplacementOf returns the replacement of a server on the volume of a run. It returns nil if no stream is replicated,
-// or if the run lacks a rate or the demand. The wait is the measured one if that is longer than the model's.
+// or if the run lacks a rate or the demand. A rehearsal overrules the model.
 func ReplacementOf(run *results.Run) *workload.Replacement {
+	r := modeledReplacement(run)
+	if r == nil {
+		return nil
+	}
+	wait, seconds := overruledReplacement(run, *r)
+	setWait(run, r, wait)
+	r.Seconds = seconds
+	return r
+}
+
+// modeledReplacement is ReplacementOf without a rehearsal. The wait is the measured one if that is longer than the model's.
+func modeledReplacement(run *results.Run) *workload.Replacement {
 	volumes, ok := catchupVolumesOf(run)
 	if !ok || !run.Workload.Replicated() {
 		return nil
 	}
 	r := run.Workload.Replacement(volumes)
-	if observed := observedWait(run, r.Wait); observed > r.Wait {
-		r.Reads.Work = observed / workload.Task{Load: r.Reads.Load, Work: 1}.Seconds(volumes.Reads)
-		r.Wait = observed
-	}
+	setWait(run, &r, max(r.Wait, observedWait(run, r.Wait)))
 	return &r
+}
+
+// setWait changes the wait of a replacement on the volume of a run, with the reads that explain it.
+func setWait(run *results.Run, r *workload.Replacement, wait float64) {
+	if wait == r.Wait {
+		return
+	}
+	volumes, _ := catchupVolumesOf(run) // r exists
+	r.Reads.Work = wait / workload.Task{Load: r.Reads.Load, Work: 1}.Seconds(volumes.Reads)
+	r.Wait = wait
 }
 
 // observedWait returns the longest wait that the catch-up of a run shows, or 0 without one. modeled is the wait of the model.

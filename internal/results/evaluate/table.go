@@ -289,6 +289,13 @@ func ruleChecks() []Check {
 			Fix:      settleMemory,
 		},
 		{
+			Name: string(RuleRehearsal), Title: "rehearsal", rule: ofRun(rehearsalProblems), ofWholeCheck: true, regardlessOfVolume: true,
+			Problem:  rehearsalProblem,
+			Evidence: rehearsalEvidence,
+			Impact:   rehearsalImpact,
+			Fix:      rehearsalFix,
+		},
+		{
 			Name: string(RuleRegression), Title: "regression", rule: ofRun(regression), ofWholeCheck: true, onClusters: true,
 			Problem:  regressionProblem,
 			Evidence: regressionEvidence,

@@ -1,0 +1,188 @@
+package evaluate
+
+// This file lets the replacement in a rehearsal overrule the models of its wait, its time and its memory. Another load, or a
+// volume that has spent its burst credits, starts from the observation and follows the model only in what changes.
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"storebench/internal/profiles/metrics"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/results"
+	"storebench/internal/results/measure"
+)
+
+// LevelTime is how long a copy must run until the wait and the memory of a longer one would be the same. The wait levels off
+// once the streams are copied at the full speed, and the memory last, when Go has begun to collect the received blocks.
+const LevelTime = 40 * time.Second
+
+// The gaps that follow from what a rehearsal has observed.
+const (
+	ShortCopy measure.Gap = "short-copy" // the streams were reduced, and their copy ended before LevelTime
+	BusyCPUs  measure.Gap = "busy-cpus"  // they slowed the copy down, which shortens the waits and saves memory
+)
+
+// RehearsalGaps returns the ways in which a rehearsal was easier than production. With any, it lifts no warning.
+func RehearsalGaps(r *measure.Rehearsal) []measure.Gap {
+	gaps := slices.Clone(r.Gaps)
+	p := r.Phase(measure.ReplacePhase)
+	if p == nil || p.OutOfMemory != nil {
+		return gaps
+	}
+	if r.Reduced && p.Took < LevelTime.Seconds() {
+		gaps = append(gaps, ShortCopy)
+	}
+	if BusiestCPUs(r, *p) >= 0 {
+		gaps = append(gaps, BusyCPUs)
+	}
+	return gaps
+}
+
+// BusiestCPUs returns the server whose CPUs were saturated for the longest part of a copy, or -1 if none were for a third of it.
+func BusiestCPUs(r *measure.Rehearsal, p measure.Phase) (server int) {
+	server = -1
+	most := p.Took / 3
+	for i, host := range r.Hosts {
+		saturated := slices.DeleteFunc(slices.Clone(host.During(p.From, p.To)), func(s measure.HostSecond) bool { return cpuPressure(s) < 1 })
+		if seconds := float64(len(saturated)); seconds > most {
+			server = i
+			most = seconds
+		}
+	}
+	return server
+}
+
+// rehearsedReplacement returns the replacement of a rehearsal that ran to its end, or nil. isWhole reports that it stands for
+// a replacement in production, so that it may also show the models to be too strict.
+func rehearsedReplacement(run *results.Run) (p *measure.Phase, isWhole bool) {
+	r := run.Rehearsal
+	p = r.Phase(measure.ReplacePhase)
+	if p == nil || r.Verification == nil || p.Copied == 0 || p.Acks.Attempted() == 0 || len(r.Hosts) == 0 {
+		return nil, false
+	}
+	return p, RehearsalGaps(r) == nil && !JudgeReplicas(r).IsProblem()
+}
+
+// RehearsalOverrules reports whether the rehearsal of a run may lift the warnings of the models.
+func RehearsalOverrules(run *results.Run) bool {
+	_, isWhole := rehearsedReplacement(run)
+	return isWhole
+}
+
+// asRehearsed returns a copy of a run with the load and the speed that its rehearsal had.
+func asRehearsed(run *results.Run) *results.Run {
+	rehearsed := *testedRun(run)
+	rehearsed.VolumeType = &results.VolumeType{Name: results.OtherVolumeType}
+	rehearsed.GivenInstanceType = results.OtherInstanceType
+	rehearsed.Assumed.SharedBackend = false
+	return &rehearsed
+}
+
+// overruledReplacement returns the wait and the time of the modeled replacement on a volume, as its rehearsal corrects them.
+func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait, seconds float64) {
+	wait, seconds = modeled.Wait, modeled.Seconds
+	p, isWhole := rehearsedReplacement(run)
+	if p == nil {
+		return wait, seconds
+	}
+	before := modeledReplacement(asRehearsed(run))
+	if before == nil {
+		return wait, seconds
+	}
+	r := run.Rehearsal
+	if isWhole && r.FullBytes > 0 && !before.Never && !modeled.Never {
+		// Only the time grows with the size.
+		atFullSize := p.Took
+		if r.Reduced {
+			atFullSize *= max(1, float64(r.FullBytes)/float64(p.Copied))
+		}
+		seconds = results.Extrapolate(atFullSize, before.Seconds, modeled.Seconds)
+	}
+
+	longest := results.WarnPromise.Ack.Seconds() // at which a client gave up
+	if p.Acks.Lost() == 0 {
+		longest = p.Acks.Max()
+	}
+	observed := results.Extrapolate(longest, before.Wait, modeled.Wait)
+	f := JudgePhase(run, *p)
+	isOwnFault := f.IsProblem() && isWaitForVolume(f) && ServerName(run, f.Bottleneck.Server) == run.VolumeName()
+	isExact := isWhole && p.Acks.Lost() == 0
+	switch {
+	case isExact && (isOwnFault || !f.IsProblem()):
+		wait = observed
+	case isOwnFault:
+		wait = max(wait, observed)
+	case isExact: // this volume has caused at most that wait
+		wait = min(wait, observed)
+	}
+	return wait, seconds
+}
+
+// ServerName returns the name of the volume of a server in the rehearsal of a run.
+func ServerName(run *results.Run, server int) string {
+	volumes := run.Whole().Volumes
+	if server < 0 || server >= len(volumes) {
+		return "a server"
+	}
+	return volumes[server].VolumeName()
+}
+
+// overruledMemory returns the memory that a server needs, as any rehearsal of a run corrects it. The volumes have a factor
+// times one end of their speed.
+func overruledMemory(run *results.Run, factor float64, end func(copySpeed) float64) workload.MemoryNeed {
+	needOf := func(run *results.Run, factor float64) workload.MemoryNeed {
+		reads, writes := copySpeedOf(run, metrics.ReadThroughput), copySpeedOf(run, metrics.WriteThroughput)
+		return run.Workload.MemoryNeed(factor*end(reads), factor*end(writes))
+	}
+	need := needOf(run, factor)
+	r := run.Rehearsal
+	p, isWhole := rehearsedReplacement(run)
+	if p == nil || int64(run.Workload.Server.GoMemLimit) != r.GoMemLimit {
+		return need
+	}
+	before := needOf(testedRun(run), 1)
+	sufficed := memoryThatSufficed(r)
+	observed := results.Extrapolate(sufficed, before.Catchup.WithGoMemLimit, need.Catchup.WithGoMemLimit)
+	collectsLate := !run.Workload.Server.LimitsGarbage()
+	if collectsLate {
+		observed = results.Extrapolate(sufficed, before.Catchup.WithoutGoMemLimit, need.Catchup.WithoutGoMemLimit)
+		need.Catchup.WithoutGoMemLimit = max(need.Catchup.WithoutGoMemLimit, observed)
+	}
+	// A server that was slow for lack of memory has not shown how much it needs.
+	lackedMemory := slices.ContainsFunc(r.Phases, func(p measure.Phase) bool {
+		f := JudgePhase(run, p)
+		return f.IsProblem() && (f.Bottleneck.Resource == MemoryBottleneck || f.Bottleneck.Resource == CPUBottleneck)
+	})
+	if !isWhole || lackedMemory {
+		return need
+	}
+	for _, limits := range []*workload.MemoryLimits{&need.Steady, &need.LeastSteady, &need.Catchup, &need.LeastCatchup} {
+		limits.WithGoMemLimit = min(limits.WithGoMemLimit, observed)
+		if collectsLate {
+			limits.WithoutGoMemLimit = min(limits.WithoutGoMemLimit, observed)
+		}
+	}
+	return need
+}
+
+// memoryThatSufficed returns the lowest limit with which the servers of a rehearsal would have run as they did.
+func memoryThatSufficed(r *measure.Rehearsal) float64 {
+	const (
+		usableFraction = 0.9 // the rest of a limit is for the page cache and the kernel
+		step           = 32 << 20
+	)
+	peak, _ := r.PeakMemory(measure.Phase{To: math.MaxInt32})
+	limit := math.Ceil(float64(peak)/usableFraction/step) * step
+	isUnlimited := func(h measure.RehearsedHost) bool { return !h.LimitEnforced }
+	if slices.ContainsFunc(r.Hosts, isUnlimited) {
+		return limit
+	}
+	return min(limit, float64(r.MemoryLimit))
+}
+
+// WithoutRehearsal returns a copy of a check that only the models judge.
+func WithoutRehearsal(check *results.Check) *results.Check {
+	return check.Changed(func(run *results.Run) { run.Rehearsal = nil })
+}
