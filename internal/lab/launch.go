@@ -9,9 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
-	"storebench/internal/faultfs"
 	"storebench/internal/testutil/cgrouptest"
 	"storebench/internal/text/units"
 )
@@ -23,7 +20,7 @@ const launchScript = `#!/bin/sh
 store=$(pwd -P)
 server=%q/$(basename "$store")
 if [ -f "$server.sh" ]; then . "$server.sh"; fi
-sed "s|store_dir: \".\"|store_dir: \"$store\"$jetstream|; $edit" "$2" > "$server.conf"
+sed "s|store_dir: \".\"|store_dir: \"$store\"|; $edit" "$2" > "$server.conf"
 exec %q -c "$server.conf"
 `
 
@@ -31,8 +28,6 @@ exec %q -c "$server.conf"
 type serverSettings struct {
 	memory     units.Size // the limit of its cgroup, which includes the page cache; 0 is none
 	goMemLimit units.Size // 0 leaves GOMEMLIMIT unset
-	maxCatchup units.Size // max_outstanding_catchup; 0 is the default
-	diskLimit  units.Size // the bytes per second that its cgroup may read and write on the real disk; 0 is no limit
 	// aging lets a client replace the values of a KV bucket as often in a minute as production does in hours. Without
 	// garbage collection blocks stay loaded, and a short sync interval keeps the periodic compaction in step.
 	aging bool
@@ -51,7 +46,7 @@ func (s serverSettings) String() string {
 	for _, setting := range []struct {
 		name  string
 		value units.Size
-	}{{"memory", s.memory}, {"GOMEMLIMIT", s.goMemLimit}, {"max_outstanding_catchup", s.maxCatchup}} {
+	}{{"memory", s.memory}, {"GOMEMLIMIT", s.goMemLimit}} {
 		if setting.value > 0 {
 			parts = append(parts, fmt.Sprintf("%s %v", setting.name, setting.value))
 		}
@@ -72,38 +67,14 @@ func (c *cluster) configure(server int, s serverSettings) error {
 		c.memoryLimits[server] = limit
 		script = fmt.Appendf(script, "echo $$ > %q\n", filepath.Join(limit.Dir(), "cgroup.procs"))
 	}
-	if s.diskLimit > 0 {
-		limit, err := limitDiskOf(c.dir, int64(s.diskLimit))
-		if err != nil {
-			return err
-		}
-		c.closers = append(c.closers, limit)
-		script = fmt.Appendf(script, "echo $$ > %q\n", filepath.Join(limit.Dir(), "cgroup.procs"))
-	}
 	if s.goMemLimit > 0 {
 		script = fmt.Appendf(script, "export GOMEMLIMIT=%d\n", int64(s.goMemLimit))
-	}
-	if s.maxCatchup > 0 {
-		script = fmt.Appendf(script, "jetstream=', max_outstanding_catchup: %d'\n", int64(s.maxCatchup))
 	}
 	if s.aging {
 		script = append(script, "export GOGC=off\n"...)
 		script = append(script, `edit='s|sync_interval: .*|sync_interval: "1s"|'`+"\n"...)
 	}
 	return os.WriteFile(filepath.Join(c.dir, serverName(server)+".sh"), script, 0o600)
-}
-
-// limitDiskOf returns a cgroup that may read and write some bytes per second on the disk of a directory.
-func limitDiskOf(dir string, throughput int64) (*faultfs.Cgroup, error) {
-	var stat unix.Stat_t
-	if err := unix.Stat(dir, &stat); err != nil {
-		return nil, err
-	}
-	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)))
-	if err != nil {
-		return nil, err
-	}
-	return cgrouptest.NewIOLimit(device, cgrouptest.Throttle{ReadBytesPerS: throughput, WriteBytesPerS: throughput})
 }
 
 // memoryUsage is the memory of a cgroup, in bytes.

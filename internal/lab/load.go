@@ -62,11 +62,11 @@ func (w clusterLoad) layout() jsload.Layout { return jsload.NewLayout(w.Workload
 // client returns a JetStream client of one server. It is closed when ctx ends.
 func (c *cluster) client(ctx context.Context, server int) (jetstream.JetStream, error) {
 	ignoreErrors := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	roaming := func(o *nats.Options) error {
-		o.IgnoreDiscoveredServers = !c.clientsRoam
+	staying := func(o *nats.Options) error {
+		o.IgnoreDiscoveredServers = true
 		return nil
 	}
-	nc, err := c.Connect(server, false, nats.RetryOnFailedConnect(true), ignoreErrors, roaming)
+	nc, err := c.Connect(server, false, nats.RetryOnFailedConnect(true), ignoreErrors, staying)
 	if err != nil {
 		return nil, err
 	}

@@ -127,7 +127,7 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 	if err != nil {
 		return observation{}, err
 	}
-	file, err := c.check(ctx, r, t)
+	file, err := r.checkThree(ctx, t, c.disk(), c.shape, c.pooled)
 	if err != nil {
 		return observation{}, err
 	}
@@ -146,9 +146,9 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 	return observation{observed, grade}, t.save(file, saveDir)
 }
 
-// check checks three volumes together.
-func (c poolCase) check(ctx context.Context, r *runner, t trial) (_ results.File, err error) {
-	text, err := c.shape.yaml()
+// checkThree checks three volumes together, which are directories of one disk if they are pooled.
+func (r *runner) checkThree(ctx context.Context, t trial, spec volumeSpec, s shape, pooled bool, flags ...string) (_ results.File, err error) {
+	text, err := s.yaml()
 	if err != nil {
 		return results.File{}, err
 	}
@@ -158,8 +158,8 @@ func (c poolCase) check(ctx context.Context, r *runner, t trial) (_ results.File
 	}
 	var disk *volume
 	for server := range testcluster.Size {
-		if disk == nil || !c.pooled {
-			disk, err = c.disk().mount(ctx)
+		if disk == nil || !pooled {
+			disk, err = spec.mount(ctx)
 			if err != nil {
 				return results.File{}, err
 			}
@@ -171,5 +171,5 @@ func (c poolCase) check(ctx context.Context, r *runner, t trial) (_ results.File
 		}
 		args = append(args, dir)
 	}
-	return r.measure(ctx, t, nil, append([]string{"check"}, args...)...)
+	return r.measure(ctx, t, nil, slices.Concat([]string{"check"}, args, flags)...)
 }

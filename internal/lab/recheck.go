@@ -34,9 +34,12 @@ func newRecheckCmd(r *runner) *cobra.Command {
 				if c.shape.streams > maxReplacedStreams {
 					return observation{observed + ". Too many streams for a real replacement", falseFail}, nil
 				}
-				replaced, err := worstReplacementOf(c).replace(ctx, r, t, saveDir)
-				observed += fmt.Sprintf(". Real replacement: %s", replaced)
-				return observation{observed, gradePromise(verdict.Status, max(recorded.real, replaced.outcome()))}, err
+				real, err := reuse(saveDir, t.name+"-rehearsed", func() (rehearsed, error) {
+					_, real, err := worstReplacementOf(c).rehearse(ctx, r, t)
+					return real, err
+				})
+				observed += ". Rehearsal: " + real.Text
+				return observation{observed, gradePromise(verdict.Status, max(recorded.real, real.Outcome))}, err
 			}
 			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "real servers " + recorded.real.String(), run})
 		}

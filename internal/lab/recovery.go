@@ -2,53 +2,57 @@
 
 package main
 
-// This file has the runs of real servers from which the model of a replacement comes.
+// This file compares the model of a replacement with what real servers do in a rehearsal.
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/evaluate"
+	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
 )
 
-// recoverySetup is a workload with streams of a known size, on three disks or on one pool.
-type recoverySetup struct {
-	shape  shape
-	volume volumeSpec // only its file system and its queue apply
-	pooled bool
-	// onRealDisk is for a store that does not fit in memory. The servers' settings limit the throughput of that disk.
-	onRealDisk bool
+// replacementCase is a workload with streams of a known size, on three disks or on one pool.
+type replacementCase struct {
+	// megabytes is the throughput in MB/s of disks like gp3. If it is 0, the faults of volume apply.
+	megabytes int
+	shape     shape
+	volume    volumeSpec
+	pooled    bool
 }
 
-func (s recoverySetup) String() string {
-	text := s.shape.String()
-	if s.volume.shortQueue {
+func (c replacementCase) String() string {
+	text := fmt.Sprintf("%d MB/s: %s", c.megabytes, c.shape)
+	if c.volume.shortQueue {
 		text += ", short queue"
 	}
-	if s.pooled {
+	if c.pooled {
 		text += ", one pool"
-	}
-	if s.onRealDisk {
-		text += ", real disk"
 	}
 	return text
 }
 
 // disk returns the simulated disk of each server, or that of the pool.
-func (s recoverySetup) disk() volumeSpec {
-	size := 2*int64(s.shape.stored) + volumeSize
-	if s.pooled {
-		size *= testcluster.Size
+func (c replacementCase) disk() volumeSpec {
+	disk := c.volume
+	disk.fs = cmp.Or(disk.fs, "ext4")
+	disk.size = 2*int64(c.shape.stored) + volumeSize
+	if c.pooled {
+		disk.size *= testcluster.Size
 	}
-	return volumeSpec{fs: cmp.Or(s.volume.fs, "ext4"), size: size, shortQueue: s.volume.shortQueue, noWBT: s.volume.noWBT}
+	if c.megabytes > 0 {
+		disk.faults = gp3With(c.megabytes)
+	}
+	return disk
 }
 
 // prediction is what the model says of a replacement.
@@ -57,15 +61,15 @@ type prediction struct {
 	memory workload.MemoryLimits
 }
 
-// predict returns the prediction for volumes with a throughput in MB/s.
-func (s recoverySetup) predict(megabytes int) prediction {
-	w := s.shape.workload()
-	throughput := float64(megabytes) * 1e6
+// predict returns the prediction for the nominal throughput of the disks.
+func (c replacementCase) predict() prediction {
+	w := c.shape.workload()
+	throughput := float64(c.megabytes) * 1e6
 	load := w.Demand().Throughput()
-	if s.pooled {
+	if c.pooled {
 		load *= testcluster.Size
 	}
-	volumes := workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Shared: s.pooled}
+	volumes := workload.CatchupVolumes{Reads: throughput, Writes: throughput, Utilization: load / throughput, Shared: c.pooled}
 	return prediction{w.Replacement(volumes), w.MemoryNeed(throughput, throughput).Catchup}
 }
 
@@ -74,52 +78,78 @@ func (p prediction) String() string {
 		p.Wait, p.Seconds, p.memory.WithGoMemLimit/(1<<20), p.memory.WithoutGoMemLimit/(1<<20))
 }
 
-// recoveryStep is a maintenance on volumes like gp3 with a throughput in MB/s, or on unthrottled ones if that is 0.
-type recoveryStep struct {
-	megabytes int
-	maintenance
+// rehearsed is what real servers did in a rehearsal.
+type rehearsed struct {
+	Outcome outcome // the best promise that they kept
+	Text    string
 }
 
-// The places of the leaders during a maintenance.
-const (
-	oneLeader  = true
-	twoLeaders = false
-)
-
-// replaced returns the replacement of a server by one with a memory limit and a GOMEMLIMIT in MiB. Either may be 0.
-func replaced(megabytes int, toOneLeader bool, memory, goMemLimit units.Size) recoveryStep {
-	settings := serverSettings{memory: memory << 20, goMemLimit: goMemLimit << 20}
-	return recoveryStep{megabytes, maintenance{server: maintainedServer, oneLeader: toOneLeader, settings: settings}}
+// rehearse checks three volumes, and runs real servers on them.
+func (c replacementCase) rehearse(ctx context.Context, r *runner, t trial) (results.File, rehearsed, error) {
+	flags := []string{"--rehearse"}
+	if c.shape.version != "" {
+		server, err := r.natsReleasePath(ctx, c.shape.version)
+		if err != nil {
+			return results.File{}, rehearsed{}, err
+		}
+		flags = append(flags, "--nats-server", server)
+	}
+	file, err := r.checkThree(ctx, t, c.disk(), c.shape, c.pooled, flags...)
+	if err != nil {
+		return file, rehearsed{}, err
+	}
+	real, err := observeRehearsal(file.Check.Volumes[0])
+	return file, real, err
 }
 
-// restarted returns the restart of a server that keeps its store, on volumes like gp3.
-func restarted(server int, absence time.Duration) recoveryStep {
-	return recoveryStep{125, maintenance{server: server, absence: absence}}
+// observeRehearsal returns what the servers did in the rehearsal of a run, whatever the cause was.
+func observeRehearsal(run *results.Run) (real rehearsed, _ error) {
+	r := run.Rehearsal
+	if r == nil || len(r.Phases) == 0 || r.Problem != "" {
+		return real, fmt.Errorf("the rehearsal did not end: %s", cmp.Or(r, &measure.Rehearsal{}).Problem)
+	}
+	real.Outcome = keptPass
+	var phases []string
+	for _, p := range r.Phases {
+		real.Outcome = max(real.Outcome, outcomeOfPhase(run, p))
+		memory, _ := r.PeakMemory(p)
+		phases = append(phases, fmt.Sprintf("%s: max ack %.2f s, %d lost, %.1f s, memory %d MiB",
+			p.Name, p.Acks.Max(), p.Acks.Lost(), p.Took, memory>>20))
+	}
+	if evaluate.JudgeReplicas(r).IsProblem() {
+		real.Outcome = max(real.Outcome, keptNone)
+	}
+	real.Text = fmt.Sprintf("%s (%s)", real.Outcome, strings.Join(phases, "; "))
+	return real, nil
 }
 
-func (s recoveryStep) String() string {
-	parts := []string{"replaced"}
-	if s.absence > 0 {
-		parts = []string{fmt.Sprintf("server %d away for %v", s.server, s.absence)}
+func outcomeOfPhase(run *results.Run, p measure.Phase) outcome {
+	f := evaluate.JudgePhase(run, p)
+	switch {
+	case p.Acks.Lost() > 0 || p.LeadersLost > 0:
+		return lostPublishes
+	case !f.IsProblem():
+		return keptPass
+	case f.Outcome == evaluate.Warned || f.Outcome == evaluate.Undecided:
+		return keptWarn
 	}
-	if s.megabytes > 0 {
-		parts = append(parts, fmt.Sprintf("%d MB/s", s.megabytes))
-	}
-	if s.oneLeader {
-		parts = append(parts, "one leader")
-	}
-	if s.settings != (serverSettings{}) {
-		parts = append(parts, s.settings.String())
-	}
-	return strings.Join(parts, ", ")
+	return keptNone
 }
 
-// run performs the step on a cluster.
-func (s recoveryStep) run(ctx context.Context, c *maintainedCluster) (catchupResult, error) {
-	if s.megabytes > 0 && s.faults == nil {
-		s.faults = gp3With(s.megabytes)
+// compare grades the verdict that the models alone give by what real servers do.
+func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
+	file, real, err := c.rehearse(ctx, r, t)
+	if err != nil {
+		return observation{}, err
 	}
-	return c.maintain(ctx, s.maintenance)
+	modeled := evaluate.WithoutRehearsal(file.Check)
+	verdict := evaluate.OfCheck(modeled).Verdict
+	observed := describeVerdict(verdict.Status, verdict.Findings)
+	if recovery := capacity.RecoveryOf(modeled); recovery != nil && recovery.Replacement != nil {
+		observed += fmt.Sprintf("; %s", prediction{*recovery.Replacement, recovery.Memory.Catchup})
+	}
+	observed += fmt.Sprintf(". Real: %s. With the rehearsal: %s.", real.Text, evaluate.OfCheck(file.Check).Verdict.Status)
+	return observation{observed, gradePromise(verdict.Status, real.Outcome)}, t.save(file, saveDir)
 }
 
 // lightStreams returns streams with one consumer each that hold some MB in all, under a light load of large messages.
@@ -133,84 +163,34 @@ func (s shape) changed(change func(*shape)) shape {
 	return s
 }
 
-// recoveryCases each perform their steps on one cluster, because filling its streams takes longer than a step.
-var recoveryCases = []struct {
-	recoverySetup
-	steps []recoveryStep
-}{
-	{recoverySetup{shape: lightStreams(32, 1500)}, []recoveryStep{
-		replaced(125, oneLeader, 0, 900), replaced(125, twoLeaders, 1536, 1150), replaced(125, oneLeader, 1200, 600),
-		replaced(60, oneLeader, 0, 100), restarted(maintainedServer, 10*time.Second),
-	}},
-	{recoverySetup{shape: lightStreams(4, 1000)}, []recoveryStep{
-		replaced(125, oneLeader, 0, 0), replaced(0, twoLeaders, 0, 64), replaced(125, twoLeaders, 0, 200),
-		replaced(40, oneLeader, 0, 200), replaced(125, twoLeaders, 300, 220),
-	}},
-	{recoverySetup{shape: lightStreams(32, 2800).changed(func(s *shape) { s.rate = 64 })}, []recoveryStep{
-		replaced(125, oneLeader, 2600, 2000), replaced(125, twoLeaders, 1800, 1350), replaced(250, oneLeader, 0, 1000),
-	}},
-	{recoverySetup{shape: shape{streams: 12, consumers: 12, rate: 600, size: 1 << 10, stored: 450e6}}, []recoveryStep{
-		replaced(125, oneLeader, 0, 0), replaced(40, oneLeader, 0, 200), replaced(0, twoLeaders, 0, 200),
-	}},
-	{recoverySetup{shape: lightStreams(32, 1100).changed(func(s *shape) {
-		s.settings = serverSettings{memory: 1536 << 20, goMemLimit: 1150 << 20, maxCatchup: 8 << 20}
-	})}, []recoveryStep{
-		replaced(125, oneLeader, 0, 400), replaced(125, twoLeaders, 0, 400), replaced(125, oneLeader, 768, 576),
-	}},
-	{recoverySetup{shape: lightStreams(32, 1100).changed(func(s *shape) { s.version = "2.10.29" })}, []recoveryStep{
-		replaced(125, oneLeader, 0, 0), replaced(125, twoLeaders, 0, 400), replaced(250, oneLeader, 0, 400),
-	}},
-	{recoverySetup{shape: lightStreams(4, 1000).changed(func(s *shape) { s.version = "2.12.4" })}, []recoveryStep{
-		replaced(125, oneLeader, 0, 200),
-	}},
-	{recoverySetup{shape: lightStreams(32, 1000).changed(func(s *shape) { s.encrypted = true }), pooled: true}, []recoveryStep{
-		replaced(150, oneLeader, 0, 0), replaced(0, oneLeader, 0, 0),
-	}},
-	{recoverySetup{shape: lightStreams(16, 800).changed(func(s *shape) { s.rate = 128 })}, []recoveryStep{
-		restarted(maintainedServer, 45*time.Second), restarted(1, time.Second), restarted(0, time.Second),
-	}},
-	{recoverySetup{shape: lightStreams(32, 8000).changed(func(s *shape) { s.settings = fixOfGP3 }), onRealDisk: true}, []recoveryStep{
-		{301, maintenance{server: maintainedServer, oneLeader: true, settings: fixOfGP3}},
-	}},
+// limited returns s on servers with a memory limit in MiB.
+func (s shape) limited(mebibytes units.Size) shape {
+	s.settings = limitedTo(mebibytes << 20)
+	return s
 }
 
-// fixOfGP3 is what check recommends if 32 streams with 8 GB have volumes like gp3, and 1 GiB of memory.
-var fixOfGP3 = serverSettings{memory: 4916 << 20, goMemLimit: 3686 << 20, diskLimit: 301e6}
+var recoveryCases = []replacementCase{
+	{megabytes: 125, shape: lightStreams(32, 1500)},
+	{megabytes: 125, shape: lightStreams(32, 1500).limited(1536)},
+	{megabytes: 125, shape: lightStreams(32, 2800).limited(2600).changed(func(s *shape) { s.rate = 64 })},
+	{megabytes: 40, shape: lightStreams(4, 1000)},
+	{megabytes: 125, shape: lightStreams(4, 1000).limited(300)},
+	{megabytes: 40, shape: shape{streams: 12, consumers: 12, rate: 600, size: 1 << 10, stored: 450e6}},
+	{megabytes: 125, shape: lightStreams(32, 1100).changed(func(s *shape) { s.version = "2.10.29" })},
+	{megabytes: 125, shape: lightStreams(4, 1000).changed(func(s *shape) { s.version = "2.12.4" })},
+	{megabytes: 150, shape: lightStreams(32, 1000).changed(func(s *shape) { s.encrypted = true }), pooled: true},
+}
 
 func newRecoveryCmd(r *runner) *cobra.Command {
-	const short = "Replace and restart real servers under load, and compare that with the model (root; 2 to 4 min per case)"
-	return r.command("recovery", short, func(context.Context) (cases []testCase, _ error) {
+	const short = "Compare the models of check with a rehearsal, on chosen setups (root; 7 min per case)"
+	var saveDir string
+	cmd := r.command("recovery", short, func(context.Context) (cases []testCase, _ error) {
 		for i, c := range recoveryCases {
-			run := func(ctx context.Context, t trial) (observation, error) {
-				return r.observeRecovery(ctx, t, c.recoverySetup, c.steps)
-			}
-			name := fmt.Sprintf("%d: %s", i+1, c.recoverySetup)
-			cases = append(cases, testCase{name, "acks within the predicted wait or 2 s, and no kill above the predicted memory", run})
+			run := func(ctx context.Context, t trial) (observation, error) { return c.compare(ctx, r, t, saveDir) }
+			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), fmt.Sprintf("%s; %s", c.predict(), keepsPromise), run})
 		}
 		return cases, nil
 	})
-}
-
-// observeRecovery performs steps on a new cluster, and prints the result of each.
-func (r *runner) observeRecovery(ctx context.Context, t trial, setup recoverySetup, steps []recoveryStep) (_ observation, err error) {
-	c, err := r.startMaintainedCluster(ctx, t, setup)
-	if err != nil {
-		return observation{}, err
-	}
-	defer closeInto(&err, c)
-	var observed []string
-	asPredicted := true
-	for _, step := range steps {
-		result, err := step.run(ctx, c)
-		if err != nil {
-			return observation{}, fmt.Errorf("%s: %w", step, err)
-		}
-		const unthrottled = 1000 // MB/s
-		predicted := setup.predict(cmp.Or(step.megabytes, unthrottled))
-		observed = append(observed, fmt.Sprintf("%s: %s; model: %s.", step, result, predicted))
-		tooSlow := result.Load.MaxAck.Seconds() > max(predicted.Wait, results.PassPromise.Ack.Seconds())
-		killedUnexpectedly := result.Killed && float64(step.settings.memory) >= predicted.memory.WithGoMemLimit
-		asPredicted = asPredicted && !tooSlow && !killedUnexpectedly
-	}
-	return observation{strings.Join(observed, " "), correctIf(asPredicted)}, nil
+	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`")
+	return cmd
 }

@@ -15,7 +15,6 @@ import (
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
-	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
@@ -50,12 +49,6 @@ var replacementAims = []replacementAim{
 	{want: results.Warn, minWait: 2.4, maxWait: 4.2, pooled: true},
 }
 
-// replacementCase is a generated case.
-type replacementCase struct {
-	recoverySetup
-	step recoveryStep
-}
-
 // generateReplacement returns a case with an aim. It tries until the volumes have a throughput at which three servers
 // on two CPUs still wait for them.
 func generateReplacement(random *rand.Rand, aim replacementAim) replacementCase {
@@ -67,88 +60,36 @@ func generateReplacement(random *rand.Rand, aim replacementAim) replacementCase 
 		s := shape{streams: streams, consumers: streams, size: size, encrypted: random.IntN(4) == 0}
 		s.rate = max(1, int(between(1e6, 4e6)/float64(size)))
 		s.stored = units.Size(max(between(600, 1400), 30*float64(streams))) * 1e6
-		setup := recoverySetup{shape: s, pooled: aim.pooled, volume: volumeSpec{shortQueue: random.IntN(3) == 0}}
-		megabytes := int(between(slowest, fastest))
-		predicted := setup.predict(megabytes)
+		c := replacementCase{shape: s, pooled: aim.pooled, volume: volumeSpec{shortQueue: random.IntN(3) == 0}}
+		c.megabytes = int(between(slowest, fastest))
+		predicted := c.predict()
 		const maxSeconds = 45 // keeps the test short
 		if predicted.Wait < aim.minWait || predicted.Wait > aim.maxWait || predicted.Never || predicted.Seconds > maxSeconds {
 			continue
 		}
 		if aim.memory > 0 {
-			setup.shape.settings = limitedTo(units.Size(math.Ceil(aim.memory*predicted.memory.WithGoMemLimit/(1<<20))) << 20)
+			c.shape.settings = limitedTo(units.Size(math.Ceil(aim.memory*predicted.memory.WithGoMemLimit/(1<<20))) << 20)
 		}
-		// The promise covers any place of the leaders, so the test has the worst.
-		worst := maintenance{server: maintainedServer, oneLeader: true, settings: setup.shape.settings}
-		return replacementCase{setup, recoveryStep{megabytes, worst}}
+		return c
 	}
 }
 
 func newReplacementsCmd(r *runner) *cobra.Command {
-	const short = "Compare check with the replacement of a real server, on 12 random setups (root; 3 min per case)"
+	const short = "Compare the models of check with a rehearsal, on 12 random setups (root; 7 min per case)"
 	var seed uint64
 	var saveDir string
 	cmd := r.command("replacements", short, func(context.Context) (cases []testCase, _ error) {
 		for i, aim := range replacementAims {
 			c := generateReplacement(rand.New(rand.NewPCG(seed, uint64(i))), aim)
-			name := fmt.Sprintf("%d: %d MB/s: %s", i+1, c.step.megabytes, c.recoverySetup)
-			expected := fmt.Sprintf("%s: %s; %s", aim.want, c.predict(c.step.megabytes), keepsPromise)
+			expected := fmt.Sprintf("%s: %s; %s", aim.want, c.predict(), keepsPromise)
 			run := func(ctx context.Context, t trial) (observation, error) { return c.compare(ctx, r, t, saveDir) }
-			cases = append(cases, testCase{name, expected, run})
+			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), expected, run})
 		}
 		return cases, nil
 	})
 	cmd.Flags().Uint64Var(&seed, "seed", replacementSeed, "generate the setups with seed `N`; a blind test needs a new one")
-	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`, and reuse those of real servers")
+	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`")
 	return cmd
-}
-
-// compare grades the verdict of check by what real servers do.
-func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	file, err := c.check(ctx, r, t)
-	if err != nil {
-		return observation{}, err
-	}
-	real, err := c.replace(ctx, r, t, saveDir)
-	if err != nil {
-		return observation{}, err
-	}
-	verdict := evaluate.OfCheck(file.Check).Verdict
-	observed := describeVerdict(verdict.Status, verdict.Findings)
-	if recovery := capacity.RecoveryOf(file.Check); recovery != nil {
-		observed += fmt.Sprintf("; %s", prediction{*recovery.Replacement, recovery.Memory.Catchup})
-	}
-	observed += fmt.Sprintf(". Took %.0f s. Real: %s.", file.Recording().Since(file.Recording().Ended), real)
-	return observation{observed, gradePromise(verdict.Status, real.outcome())}, t.save(file, saveDir)
-}
-
-// check checks one volume, or three on a pool.
-func (c replacementCase) check(ctx context.Context, r *runner, t trial) (results.File, error) {
-	disk := c.disk()
-	disk.faults = gp3With(c.step.megabytes)
-	if c.pooled {
-		return poolCase{setup: setup{volume: disk, shape: c.shape}, pooled: true}.check(ctx, r, t)
-	}
-	text, err := c.shape.yaml()
-	if err != nil {
-		return results.File{}, err
-	}
-	run, err := r.checkWorkload(ctx, t, disk, text)
-	if err != nil {
-		return results.File{}, err
-	}
-	return results.File{Check: run.Whole()}, nil
-}
-
-// replace replaces a real server, unless saveDir has the result.
-func (c replacementCase) replace(ctx context.Context, r *runner, t trial, saveDir string) (catchupResult, error) {
-	return reuse(saveDir, t.name+"-real", func() (_ catchupResult, err error) {
-		cluster, err := r.startMaintainedCluster(ctx, t, c.recoverySetup)
-		if err != nil {
-			return catchupResult{}, err
-		}
-		defer closeInto(&err, cluster)
-		return c.step.run(ctx, cluster)
-	})
 }
 
 // failsOnlyForReplacement reports whether a verdict would exit 0 without its threshold on the wait during a replacement.
@@ -161,6 +102,5 @@ func failsOnlyForReplacement(v evaluate.Verdict) bool {
 func worstReplacementOf(s setup) replacementCase {
 	const leastBytes, bytesPerStream = 600e6, 30e6 // several blocks
 	s.shape.stored = units.Size(max(leastBytes, bytesPerStream*s.shape.streams))
-	worst := maintenance{server: maintainedServer, oneLeader: true, faults: s.volume.faults}
-	return replacementCase{recoverySetup{shape: s.shape, volume: s.volume}, recoveryStep{maintenance: worst}}
+	return replacementCase{shape: s.shape, volume: s.volume}
 }

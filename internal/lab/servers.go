@@ -32,7 +32,6 @@ type clusterSpec struct {
 	proxied       bool // routes pass through a proxy that can partition them
 	peersInMemory bool // only server 0 has a simulated volume, which saves CPU time
 	pooled        bool // all servers store on the volume of server 0
-	onRealDisk    bool // all servers store in the directory of the trial
 	// settings are those with which the first servers start. Without any, server 0 gets the workload's memory limit.
 	settings []serverSettings
 }
@@ -50,8 +49,6 @@ type cluster struct {
 	// memoryLimits has the cgroup of each server that has a memory limit.
 	memoryLimits map[int]*faultfs.Cgroup
 	closers      []io.Closer
-	// clientsRoam lets new clients move to another server when theirs stops.
-	clientsRoam bool
 	// stopWriteback is set by makeCold.
 	stopWriteback func() error
 }
@@ -135,10 +132,6 @@ func (c *cluster) start(ctx context.Context, natsServer string, spec clusterSpec
 
 // mount creates the volume of server i.
 func (c *cluster) mount(ctx context.Context, i int, spec clusterSpec) error {
-	if spec.onRealDisk {
-		c.mounts[i] = c.dir
-		return nil
-	}
 	if i > 0 && spec.pooled {
 		c.mounts[i] = c.mounts[0]
 		return nil

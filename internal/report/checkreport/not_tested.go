@@ -11,6 +11,7 @@ import (
 	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/results/measure"
 )
 
 // notTested lists the risks that the run did not cover.
@@ -36,9 +37,20 @@ func (r Builder) notTested() []string {
 	items = append(items, "power loss (see `storebench powercut --help`)")
 	items = append(items, fmt.Sprintf("burst credits, caches or noisy neighbors that show only after %s "+
 		"(use --volume-type, or a long --profile soak)", prose.FormatWholeSeconds(run.Since(run.Ended))))
-	add(ranTestCluster(run), "the network: the three test servers ran on this machine")
-	add(!ranTestCluster(run), "Raft replication: no test servers ran")
+	switch {
+	case rehearsedAcrossHosts(run):
+	case ranTestCluster(run), run.Rehearsal.Phase(measure.KillPhase) != nil && run.Together():
+		items = append(items, "the network: the three test servers ran on this machine")
+	default:
+		items = append(items, "Raft replication: no test servers ran")
+	}
 	return items
+}
+
+// rehearsedAcrossHosts reports whether the servers of a rehearsal have replicated a load over a network.
+func rehearsedAcrossHosts(run *results.Run) bool {
+	r := run.Rehearsal
+	return r.Phase(measure.SteadyPhase) != nil && slices.ContainsFunc(r.Links, func(l measure.Link) bool { return !l.Loopback })
 }
 
 // hasStep reports whether run has a step that measures m.

@@ -41,7 +41,7 @@ func RecoveryPart(r *capacity.Recovery, volume string) page.Part {
 	addMemory("while it catches up", r.Memory.Catchup)
 	p.Lines.Add("Replacement", describeReplacement(*r.Replacement))
 	p.Lines.Add("Clients", prose.Sentences(prose.Capitalize(describeWait(*r.Replacement))))
-	p.Footnote = "The network was not measured. One that is slower than the volume makes a replacement take longer, " +
+	p.Footnote = "The model leaves out the network. One that is slower than the volume makes a replacement take longer, " +
 		"with shorter waits and less memory. Above 10 Gbit/s, a fast volume can take more memory."
 	return p
 }

@@ -78,7 +78,7 @@ func TopCopySpeed(run *results.Run, factor float64) float64 {
 
 // MemoryNeedOf returns the most memory that a server may need on the volumes of a check.
 func MemoryNeedOf(run *results.Run) workload.MemoryNeed {
-	return run.Workload.MemoryNeed(copySpeedOf(run, metrics.ReadThroughput).most, copySpeedOf(run, metrics.WriteThroughput).most)
+	return memoryNeed(run, func(s copySpeed) float64 { return s.most })
 }
 
 // enoughMemory compares the memory limit and the GOMEMLIMIT that the user has given with the need of a server. The Value of
@@ -88,8 +88,7 @@ func enoughMemory(run *results.Run) []Finding {
 	if !server.HasMemoryLimit() && server.GoMemLimit == 0 {
 		return nil
 	}
-	reads, writes := copySpeedOf(run, metrics.ReadThroughput), copySpeedOf(run, metrics.WriteThroughput)
-	measured := run.Workload.MemoryNeed(reads.least, writes.least)
+	measured := memoryNeed(run, func(s copySpeed) float64 { return s.least })
 	most := MemoryNeedOf(run)
 
 	load := compareMemory(server, most.LeastSteady, most.LeastSteady, most.Steady)

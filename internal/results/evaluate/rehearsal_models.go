@@ -129,20 +129,19 @@ func ServerName(run *results.Run, server int) string {
 	return volumes[server].VolumeName()
 }
 
-// overruledMemory returns the memory that a server needs, as any rehearsal of a run corrects it. The volumes have a factor
-// times one end of their speed.
-func overruledMemory(run *results.Run, factor float64, end func(copySpeed) float64) workload.MemoryNeed {
-	needOf := func(run *results.Run, factor float64) workload.MemoryNeed {
+// memoryNeed returns the memory that a server needs at one end of the volumes' speed, as any rehearsal of a run corrects it.
+func memoryNeed(run *results.Run, end func(copySpeed) float64) workload.MemoryNeed {
+	needOf := func(run *results.Run) workload.MemoryNeed {
 		reads, writes := copySpeedOf(run, metrics.ReadThroughput), copySpeedOf(run, metrics.WriteThroughput)
-		return run.Workload.MemoryNeed(factor*end(reads), factor*end(writes))
+		return run.Workload.MemoryNeed(end(reads), end(writes))
 	}
-	need := needOf(run, factor)
+	need := needOf(run)
 	r := run.Rehearsal
 	p, isWhole := rehearsedReplacement(run)
 	if p == nil || int64(run.Workload.Server.GoMemLimit) != r.GoMemLimit {
 		return need
 	}
-	before := needOf(testedRun(run), 1)
+	before := needOf(testedRun(run))
 	sufficed := memoryThatSufficed(r)
 	observed := results.Extrapolate(sufficed, before.Catchup.WithGoMemLimit, need.Catchup.WithGoMemLimit)
 	collectsLate := !run.Workload.Server.LimitsGarbage()
