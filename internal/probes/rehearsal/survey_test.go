@@ -1,0 +1,50 @@
+package rehearsal
+
+import (
+	"testing"
+	"time"
+
+	"storebench/internal/nats/monitor"
+	"storebench/internal/profiles/workload"
+	"storebench/internal/text/units"
+)
+
+func TestMissing(t *testing.T) {
+	now := time.Now()
+	held := func(first, last, messages uint64) monitor.StreamState {
+		return monitor.StreamState{First: first, Last: last, Messages: messages, FirstTime: now.Add(-time.Hour)}
+	}
+	const acked = 100
+	whole := held(1, acked, acked)
+	limits := func(*workload.StreamGroup) {}
+	aging := func(g *workload.StreamGroup) { g.Config.MaxAge = units.Duration(time.Hour) }
+	queue := func(g *workload.StreamGroup) { g.Config.Retention = workload.RetentionInterest }
+	for _, tt := range []struct {
+		name       string
+		change     func(*workload.StreamGroup)
+		own, other monitor.StreamState
+		want       int64
+	}{
+		{"whole", limits, whole, whole, 0},
+		{"no replica", limits, monitor.StreamState{}, whole, acked},
+		{"no replica anywhere", limits, monitor.StreamState{}, monitor.StreamState{}, acked},
+		{"behind", limits, held(1, 97, 97), whole, 3},
+		{"all are behind", limits, held(1, 97, 97), held(1, 97, 97), 3},
+		{"a hole in all", limits, held(1, acked, 98), held(1, acked, 98), 2},
+		{"only the newest were copied", limits, held(91, acked, 10), whole, 90},
+		{"expired in between", aging, held(3, acked, 98), whole, 0},
+		{"consumed", queue, held(acked+1, acked, 0), whole, 0},
+		{"a queue that is behind", queue, held(96, 95, 0), whole, 5},
+	} {
+		g := fullStreams(1, 1e9)
+		tt.change(&g)
+		s := newPlan(probeFor(g)).streams[0]
+		var v survey
+		for _, state := range []monitor.StreamState{tt.own, tt.other} {
+			v = append(v, serverState{Now: now, Replicas: map[string]replicaState{s.Name: {StreamState: state}}})
+		}
+		if got := v.missing(0, s, acked); got != tt.want {
+			t.Errorf("%s: %d messages are missing, want %d", tt.name, got, tt.want)
+		}
+	}
+}
