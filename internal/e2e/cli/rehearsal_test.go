@@ -79,7 +79,7 @@ func startRehearsalHosts(t *testing.T) rehearsalHosts {
 		t.Cleanup(func() { mustRun(t, exec.Command("ip", "netns", "del", h.namespace(i))) })
 		mustRun(t, h.in(i, "ip link set lo up"))
 	}
-	mustRun(t, h.in(userNamespace, `ip link add all up type bridge; ip address add $1/24 dev all`, h.address(userNamespace)))
+	mustRun(t, h.in(userNamespace, `ip link add lan up type bridge; ip address add $1/24 dev lan`, h.address(userNamespace)))
 
 	files := t.TempDir()
 	must(t, os.Chmod(files, 0o755))
@@ -97,7 +97,7 @@ func startRehearsalHosts(t *testing.T) rehearsalHosts {
 	var sshConfig string
 	for i, dir := range h.dirs {
 		must(t, os.Chown(dir, natsUID, natsUID))
-		mustRun(t, h.in(userNamespace, `ip link add host$1 up master all type veth peer name eth0 netns $2`, strconv.Itoa(i), h.namespace(i)))
+		mustRun(t, h.in(userNamespace, `ip link add host$1 up master lan type veth peer name eth0 netns $2`, strconv.Itoa(i), h.namespace(i)))
 		// Every host has the address of Docker's bridge too, which leads nowhere.
 		mustRun(t, h.in(i, `ip address add $1/24 dev eth0; ip link set eth0 up; ip address add 172.17.0.1/16 dev eth0`, h.address(i)))
 		script := hostSetup + "exec " + sshd + " -D -f /srv/sshd_config -o ListenAddress=" + h.address(i)
@@ -115,12 +115,15 @@ func startRehearsalHosts(t *testing.T) rehearsalHosts {
 func (h rehearsalHosts) slowDownLink(t *testing.T) {
 	t.Helper()
 	mustRun(t, h.in(userNamespace, `ip tuntap add near mode tap; ip tuntap add far mode tap; ip link add slow up type bridge
-		ip link set host2 master slow; ip link set near up master slow; ip link set far up master all
+		ip link set host2 master slow; ip link set near up master slow; ip link set far up master lan
 		ip link add name direct up master slow type veth peer name user; ip address add $1/32 dev user; ip link set user up
 		ip route add $2/32 dev user src $1; sysctl -q net.ipv4.conf.all.arp_ignore=1
 		for tap in near far; do tc qdisc add dev $tap root tbf rate ${3}bps burst 32kb latency 20ms; done`,
 		h.address(userNamespace+1), h.address(2), fmt.Sprint(int(slowLinkRate))))
-	socket := filepath.Join(t.TempDir(), "vde")
+	t.Cleanup(func() { mustRun(t, h.in(userNamespace, `ip link set host2 master lan; ip link del direct`)) })
+	socket, err := os.MkdirTemp("", "vde") // the path of t.TempDir is too long for a socket
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(socket)) })
 	startDaemon(t, h.in(userNamespace, `sleep infinity | vde_switch --hub --tap near --sock "$1"`, socket))
 	clitest.WaitFor(t, "vde_switch", waitTimeout, func() bool {
 		_, err := os.Stat(filepath.Join(socket, "ctl"))
@@ -128,7 +131,6 @@ func (h rehearsalHosts) slowDownLink(t *testing.T) {
 	})
 	delay := fmt.Sprint(slowLinkDelay.Milliseconds())
 	startDaemon(t, h.in(userNamespace, `sleep infinity | wirefilter -v "$1:tap://far" -d $2`, socket, delay))
-	t.Cleanup(func() { mustRun(t, h.in(userNamespace, `ip link set host2 master all; ip link del direct`)) })
 }
 
 // listeners returns the addresses on which a host listens beyond loopback.
@@ -212,6 +214,9 @@ func TestRehearsal(t *testing.T) {
 
 	t.Run("a live server", func(t *testing.T) {
 		startDaemon(t, h.in(userNamespace, `exec "$1" --addr 127.0.0.1`, natstest.Program(t)))
+		clitest.WaitFor(t, "nats-server", waitTimeout, func() bool {
+			return strings.Contains(mustRun(t, h.in(userNamespace, "ss --listening --tcp --numeric")), ":4222")
+		})
 		o := clitest.Finish(t, h.rehearse(t, path, "--sudo=nats"))
 		requireFailure(t, o, exitTool, "a nats-server runs on this host")
 	})

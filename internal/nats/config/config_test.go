@@ -391,6 +391,7 @@ func TestJetStreamKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := append(slices.Clone(ignoredJetStreamKeys), "store", "store_dir", "storedir", "enable", "enabled", "sync", "sync_interval",
+		"max_outstanding_catchup",
 		"limits", "max_concurrent_io", "max_file_store", "max_file", "key", "ek", "encryption_key", "cipher", "tpm", "unique_tag")
 	var got []string
 	ast.Inspect(opts, func(n ast.Node) bool {
