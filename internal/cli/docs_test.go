@@ -144,7 +144,7 @@ func TestCompatibleKeysExist(t *testing.T) {
 		}
 	}
 	files := []string{"internal/results/testdata/released/second/throttled-member"} // its verdict has changed
-	for _, sample := range []string{"check", "slow", "capacity", "pool", "regression"} {
+	for _, sample := range []string{"check", "slow", "capacity", "pool", "regression", "rehearsal"} {
 		files = append(files, "docs/samples/"+sample)
 	}
 	for _, file := range files {

@@ -27,6 +27,8 @@ func released(name string) string { return inRepository("internal/results/testda
 var releasedExitCodes = map[string]int{
 	"check": command.ExitPass, "failed": command.ExitFail, "gated": command.ExitFail, "incomplete": command.ExitInconclusive, "cluster": command.ExitPass,
 	"plan": command.ExitPass, "bench": command.ExitPass,
+	"together": command.ExitPass,
+
 	"earlier/run05": command.ExitPass, "earlier/deg-bw50": command.ExitFail, "earlier/deg-fio-burst": command.ExitPass,
 	"second/own-stalls": command.ExitFail, "second/pool-fail": command.ExitFail, "second/plan": command.ExitPass, "second/bench": command.ExitPass,
 }

@@ -148,7 +148,7 @@ func TestRecordedAnswers(t *testing.T) {
 }
 
 func TestSampleReports(t *testing.T) {
-	for _, name := range []string{"check", "slow", "capacity", "cluster", "pool", "bench"} {
+	for _, name := range []string{"check", "slow", "capacity", "cluster", "pool", "bench", "rehearsal"} {
 		compareGolden(t, "sample-"+name+".txt", output(t, sharedReport(t, samplePath(name)), "text"))
 	}
 }

@@ -61,7 +61,7 @@ func TestJSON(t *testing.T) {
 func TestRecordedFilesMatchSchema(t *testing.T) {
 	t.Parallel()
 	schema := compileSchema(t)
-	for _, name := range []string{"check", "catchup", "election"} {
+	for _, name := range []string{"check", "catchup", "election", "rehearsal"} {
 		data, err := sharedFile(t, "../../docs/samples/"+name+".json.zst").Encode()
 		if err != nil {
 			t.Fatal(err)

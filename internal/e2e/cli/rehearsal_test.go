@@ -233,11 +233,13 @@ func TestRehearsal(t *testing.T) {
 			want := []string{h.address(i) + ":22", h.address(i) + ":6222"}
 			clitest.WaitFor(t, fmt.Sprint("only the listeners ", want), waitTimeout, func() bool { return slices.Equal(h.listeners(t, i), want) })
 		}
-		// A route announces its demands before the handshake.
-		greeting := mustRun(t, h.in(userNamespace, "for host; do socat -T2 -u TCP:$host:6222 - || :; done", h.address(0), h.address(1)))
-		if !strings.Contains(greeting, `"tls_required":true`) || !strings.Contains(greeting, `"tls_verify":true`) {
-			t.Errorf("a stranger is greeted with %q", greeting)
-		}
+		clitest.WaitFor(t, "the refusal of a client without a certificate", waitTimeout, func() bool {
+			answer := mustRun(t, h.in(userNamespace, "timeout 5 openssl s_client -quiet -connect $1:6222 || :", h.address(0)))
+			if strings.Contains(answer, "INFO") {
+				t.Fatalf("a stranger is greeted with %q", answer)
+			}
+			return strings.Contains(answer, "certificate required")
+		})
 		_ = cmd.Wait() // so short a check has no verdict
 		h.requireNothingLeft(t)
 

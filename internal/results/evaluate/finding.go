@@ -364,6 +364,7 @@ const (
 	rankDurability  = iota
 	rankRunRule     // a hang, for example, explains every slow operation
 	rankShortage    // a shortage of capacity explains a backlog and high latencies
+	rankRehearsed   // what a real replacement did comes before its model
 	rankReplacement // a volume that is short under the steady load is also short during a replacement
 	rankOther
 	rankRestart    // what hurts running clients matters more
@@ -382,6 +383,8 @@ func (f Finding) rank() int {
 		return rankRegression
 	case !f.IsThreshold() && !f.IsIncident(results.Aborted) && !f.AboutReplacement():
 		return rankRunRule
+	case f.Rule == RuleRehearsal:
+		return rankRehearsed
 	case f.AboutColdStart(), f.Check().Kind == Recovery:
 		return rankRestart
 	case f.AboutReplacement():

@@ -1,0 +1,126 @@
+package evaluate
+
+import (
+	"testing"
+	"time"
+
+	"storebench/internal/results"
+	"storebench/internal/results/measure"
+	"storebench/internal/testutil/runtest"
+)
+
+// rehearsedCheck returns a recorded check whose model warns of the wait during a replacement. Its rehearsal gets fast acks.
+func rehearsedCheck(t *testing.T) (*results.Check, *measure.Rehearsal) {
+	check := runtest.ReadFile(t, "../../../docs/samples/rehearsal.json.zst").Check
+	r := check.Volumes[0].Rehearsal
+	r.Phase(measure.ReplacePhase).Acks = waitsFor(time.Second)
+	return check, r
+}
+
+func waitsFor(d time.Duration) *measure.Distribution { return runtest.Distribution(runtest.Ops(100, d)) }
+
+// setHost gives a host the same load in every second.
+func setHost(r *measure.Rehearsal, server int, load measure.HostSecond) {
+	for i := range r.Hosts[server].Seconds {
+		r.Hosts[server].Seconds[i] = load
+	}
+}
+
+func TestRehearsalDecides(t *testing.T) {
+	steady := func(r *measure.Rehearsal) *measure.Phase { return r.Phase(measure.SteadyPhase) }
+	replace := func(r *measure.Rehearsal) *measure.Phase { return r.Phase(measure.ReplacePhase) }
+	busy := measure.HostSecond{CPUBusy: 1}
+	for name, tt := range map[string]struct {
+		change func(*measure.Rehearsal)
+		want   results.Status
+	}{
+		"no problem": {func(*measure.Rehearsal) {}, results.Pass},
+
+		"a slow ack":         {func(r *measure.Rehearsal) { steady(r).Acks = waitsFor(3 * time.Second) }, results.Warn},
+		"a lost publish":     {func(r *measure.Rehearsal) { replace(r).Acks.Failed = 1 }, results.Fail},
+		"a lost leader":      {func(r *measure.Rehearsal) { replace(r).LeadersLost = 1 }, results.Fail},
+		"a slow failover":    {func(r *measure.Rehearsal) { r.Phase(measure.KillPhase).Took = 20 }, results.Warn},
+		"a slower failover":  {func(r *measure.Rehearsal) { r.Phase(measure.KillPhase).ConsumersTook = 51 }, results.Fail},
+		"a kill for memory":  {func(r *measure.Rehearsal) { replace(r).OutOfMemory = []int{r.Target} }, results.Fail},
+		"a missing message":  {func(r *measure.Rehearsal) { r.Verification.Missing[2] = 1 }, results.Fail},
+		"a stalled consumer": {func(r *measure.Rehearsal) { r.Verification.Undelivered = 1 }, results.Fail},
+		"a peak above a limit without a cgroup": {func(r *measure.Rehearsal) {
+			r.Hosts[0].LimitEnforced = false
+			r.Hosts[0].Seconds[10].Memory = r.MemoryLimit + 1
+		}, results.Fail},
+		"a lost publish on busy CPUs": {func(r *measure.Rehearsal) {
+			steady(r).Acks.Failed = 1
+			for server := range r.Hosts {
+				setHost(r, server, busy)
+			}
+		}, results.Inconclusive},
+
+		"no data":          {func(r *measure.Rehearsal) { *r = measure.Rehearsal{} }, results.Inconclusive},
+		"no verification":  {func(r *measure.Rehearsal) { r.Verification = nil }, results.Inconclusive},
+		"nothing acked":    {func(r *measure.Rehearsal) { r.Verification.Acked = 0 }, results.Inconclusive},
+		"no restart":       {func(r *measure.Rehearsal) { r.Phases = r.Phases[:2] }, results.Inconclusive},
+		"an endless copy":  {func(r *measure.Rehearsal) { replace(r).TimedOut = true }, results.Inconclusive},
+		"no replacement":   {func(r *measure.Rehearsal) { r.Phases = r.Phases[:3] }, results.Warn},
+		"no acks":          {func(r *measure.Rehearsal) { replace(r).Acks = nil }, results.Warn},
+		"no load of hosts": {func(r *measure.Rehearsal) { r.Hosts = nil }, results.Warn},
+
+		"a gap":               {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},
+		"short of CPU":        {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
+		"a short, small copy": {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 39 }, results.Warn},
+		"a long, small copy":  {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 40 }, results.Pass},
+	} {
+		check, r := rehearsedCheck(t)
+		if modeled := OfCheck(WithoutRehearsal(check)).Verdict.Status; modeled != results.Warn {
+			t.Fatalf("the models alone give %v", modeled)
+		}
+		tt.change(r)
+		if got := OfCheck(check).Verdict.Status; got != tt.want {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyTheTimeOfARehearsalIsScaled(t *testing.T) {
+	check, r := rehearsedCheck(t)
+	p := r.Phase(measure.ReplacePhase)
+	r.Reduced = true
+	r.FullBytes = 100 * p.Copied
+	p.Took = 45
+	got := ReplacementOf(check.Volumes[0])
+	if got.Seconds != 4500 || got.Wait != p.Acks.Max() {
+		t.Errorf("the replacement takes %v s with a wait of %v s, want 4500 s and %v s", got.Seconds, got.Wait, p.Acks.Max())
+	}
+}
+
+func TestCauseOfASlowAck(t *testing.T) {
+	const link = 10e6
+	for name, tt := range map[string]struct {
+		load measure.HostSecond
+		want BottleneckResource
+	}{
+		"nothing":            {measure.HostSecond{}, ""},
+		"a busy device":      {measure.HostSecond{DiskBusy: 1, DiskLatency: 0.01}, VolumeBottleneck},
+		"a cgroup's limit":   {measure.HostSecond{Read: 40e6}, VolumeBottleneck},
+		"a full link":        {measure.HostSecond{Sent: link, DiskBusy: 1, DiskLatency: 0.5}, NetworkBottleneck},
+		"busy CPUs":          {measure.HostSecond{CPUBusy: 1, DiskBusy: 1, DiskLatency: 0.01}, CPUBottleneck},
+		"a long queue":       {measure.HostSecond{CPUBusy: 1, DiskBusy: 1, DiskLatency: 0.5}, VolumeBottleneck},
+		"a CPU quota":        {measure.HostSecond{Throttled: 0.5, DiskBusy: 1, DiskLatency: 0.5}, CPUBottleneck},
+		"memory at the edge": {measure.HostSecond{Memory: 2 << 30, CPUBusy: 1, DiskBusy: 1}, MemoryBottleneck},
+	} {
+		check, r := rehearsedCheck(t)
+		for i := range r.Links {
+			r.Links[i].Throughput = link
+		}
+		for server := range r.Hosts {
+			setHost(r, server, measure.HostSecond{})
+		}
+		const server = 2
+		setHost(r, server, tt.load)
+		p := r.Phase(measure.SteadyPhase)
+		p.Acks = waitsFor(3 * time.Second)
+		got := JudgePhase(check.Volumes[0], *p).Bottleneck
+		if got.Resource != tt.want || tt.want != "" && got.Server != server {
+			t.Errorf("%s: %q of server %d, want %q", name, got.Resource, got.Server, tt.want)
+		}
+	}
+}
