@@ -70,6 +70,10 @@ SCREENSHOT = chromium --headless --no-sandbox --hide-scrollbars
 pictures:
 	$(SCREENSHOT) --window-size=1100,1138 --screenshot=docs/samples/check.png docs/samples/check.html
 	$(SCREENSHOT) --window-size=1100,1250 --screenshot=docs/samples/capacity.png docs/samples/capacity.html
+	mkdir -p dist
+	go run ./cmd/storebench report -q docs/samples/rehearsal.json.zst -o dist/rehearsal.html
+	echo '<style>header, section:not(:nth-of-type(4)) { display: none }</style>' >>dist/rehearsal.html
+	$(SCREENSHOT) --window-size=1100,1250 --screenshot=docs/samples/rehearsal.png dist/rehearsal.html
 
 # Builds the release archives into dist/ without publishing them.
 release:

@@ -25,6 +25,7 @@ func rehearsalCharts(run *results.Run) []page.Chart {
 
 	acks := newChart("Acks of real servers over time", units.Seconds)
 	acks.Log = true
+	acks.Leads = true
 	acks.Note = "Each point stands for the publishes of one second, except for those whose leader had been killed."
 	longest := page.Series{Label: "max", Color: page.SeriesColor(3)}
 	mean := page.Series{Label: "mean", Color: page.SeriesColor(0)}

@@ -31,6 +31,8 @@ type Chart struct {
 	Title string `json:"-"`
 	Note  string `json:"-"` // how to read the chart
 	Table Part   `json:"-"` // the same data, for screen readers and browsers without JavaScript
+	// Leads puts the first chart of a part above the others, at the full width.
+	Leads bool `json:"-"`
 }
 
 // TimeAxis is the clock that the time charts of a page share. Positions are in seconds since Origin.

@@ -17,7 +17,9 @@ func rehearsedCheck(t *testing.T) (*results.Check, *measure.Rehearsal) {
 	return check, r
 }
 
-func waitsFor(d time.Duration) *measure.Distribution { return runtest.Distribution(runtest.Ops(100, d)) }
+func waitsFor(d time.Duration) *measure.Distribution {
+	return runtest.Distribution(runtest.Ops(100, d))
+}
 
 // setHost gives a host the same load in every second.
 func setHost(r *measure.Rehearsal, server int, load measure.HostSecond) {
@@ -61,7 +63,7 @@ func TestRehearsalDecides(t *testing.T) {
 		"no restart":       {func(r *measure.Rehearsal) { r.Phases = r.Phases[:2] }, results.Inconclusive},
 		"an endless copy":  {func(r *measure.Rehearsal) { replace(r).TimedOut = true }, results.Inconclusive},
 		"no replacement":   {func(r *measure.Rehearsal) { r.Phases = r.Phases[:3] }, results.Warn},
-		"no acks":          {func(r *measure.Rehearsal) { replace(r).Acks = nil }, results.Warn},
+		"no acks":          {func(r *measure.Rehearsal) { replace(r).Acks = runtest.Distribution() }, results.Warn},
 		"no load of hosts": {func(r *measure.Rehearsal) { r.Hosts = nil }, results.Warn},
 
 		"a gap":               {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},

@@ -50,7 +50,7 @@ func rehearsalEvidence(run *results.Run, f Finding) string {
 	case LostPublishes:
 		observed = fmt.Sprintf("%s of %s publishes got no ack", count, units.Comma(int64(f.Bound)))
 	case LostLeaders:
-		observed = "The leaders of " + units.Plural(int(value), "stream") + " changed"
+		observed = "The leader changed for " + units.Plural(int(value), "stream")
 	case SlowFailover:
 		observed = fmt.Sprintf("That took %s, and should take under %g s", units.FormatElapsed(value), f.Bound)
 	case KilledForMemory, ExceededMemory:

@@ -1,6 +1,8 @@
 package measure
 
 import (
+	"cmp"
+	"encoding/json"
 	"math"
 	"slices"
 	"time"
@@ -90,6 +92,14 @@ type Phase struct {
 	ColdLoads int `json:"cold_loads,omitempty"`
 	// OutOfMemory has the servers that the kernel killed for their memory, which ends the rehearsal.
 	OutOfMemory []int `json:"out_of_memory,omitempty"`
+}
+
+// UnmarshalJSON implements json.Unmarshaler. It never leaves Acks nil.
+func (p *Phase) UnmarshalJSON(data []byte) error {
+	type plain Phase
+	err := json.Unmarshal(data, (*plain)(p))
+	p.Acks = cmp.Or(p.Acks, &Distribution{})
+	return err
 }
 
 // AckSecond describes the publishes that were due in one second.
