@@ -73,7 +73,7 @@ pictures:
 	mkdir -p dist
 	go run ./cmd/storebench report -q docs/samples/rehearsal.json.zst -o dist/rehearsal.html
 	echo '<style>header, section:not(:nth-of-type(4)) { display: none }</style>' >>dist/rehearsal.html
-	$(SCREENSHOT) --window-size=1100,1250 --screenshot=docs/samples/rehearsal.png dist/rehearsal.html
+	$(SCREENSHOT) --window-size=1100,1160 --screenshot=docs/samples/rehearsal.png dist/rehearsal.html
 
 # Builds the release archives into dist/ without publishing them.
 release:
