@@ -7,7 +7,6 @@ import (
 	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/k8scmd"
 	"storebench/internal/profiles"
-	"storebench/internal/text/cmderr"
 )
 
 // podCheck lets the command k8s parse the flags of check, which its pods run.
@@ -19,9 +18,6 @@ func (c *podCheck) Command() *cobra.Command   { return c.flags.command() }
 func (c *podCheck) Labels() map[string]string { return c.flags.labels }
 
 func (c *podCheck) Request(cmd *cobra.Command, profile *profiles.Profile, dir string) (engine.Request, error) {
-	if c.flags.rehearse {
-		return engine.Request{}, cmderr.Usagef("--rehearse does not work in pods: run check --rehearse on the nodes, over ssh")
-	}
 	c.flags.loadedProfile = profile
 	const forCluster = false // a pod checks its own volume
 	return c.flags.checkRequest(cmd, []string{dir}, forCluster)
