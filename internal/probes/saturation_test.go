@@ -1,6 +1,8 @@
 package probes
 
 import (
+	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"sync"
