@@ -36,10 +36,11 @@ func handshake(t *testing.T, client, server *tls.Config) error {
 func TestOnlyHostsOfOneRunConnect(t *testing.T) {
 	var ids [3]identity
 	for i := range ids {
-		var err error
-		if ids[i], err = newIdentity(netip.MustParseAddr("127.0.0.1")); err != nil {
+		id, err := newIdentity(netip.MustParseAddr("127.0.0.1"))
+		if err != nil {
 			t.Fatal(err)
 		}
+		ids[i] = id
 	}
 	trusted := slices.Concat(ids[0].certificate, ids[1].certificate)
 	config := func(id identity) *tls.Config {
