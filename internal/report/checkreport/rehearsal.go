@@ -162,13 +162,12 @@ func predictPhases(modeled *results.Check, r *measure.Rehearsal) map[measure.Pha
 
 // rehearsalPart returns the table of the phases, with their charts. It is empty without a rehearsal.
 func (r Builder) rehearsalPart() page.Part {
-	const title = "Rehearsal"
 	s := r.rehearsal()
 	if s == nil || len(s.Phases) == 0 {
 		return page.Part{}
 	}
 	p := page.Part{
-		Title: title, Columns: []string{title, "#ack p99", "#max ack, s", "#lost", "#took, s", "#memory, MiB"}, KeepTogether: true,
+		Title: rehearsalTitle, Columns: []string{rehearsalTitle, "#ack p99", "#max ack, s", "#lost", "#took, s", "#memory, MiB"}, KeepTogether: true,
 		Footnote: r.describeRehearsal(s), Charts: rehearsalCharts(r.Run),
 	}
 	beside := func(observed, predicted *float64, format func(float64) string) string {

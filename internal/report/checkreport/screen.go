@@ -14,9 +14,11 @@ const ScreenHeight = 30
 
 // The titles of the parts that fitScreen may leave to -v.
 const (
-	changesTitle = "Changes from the baseline"
-	latencyTitle = "Latency distributions"
-	NotesTitle   = "Notes"
+	changesTitle   = "Changes from the baseline"
+	latencyTitle   = "Latency distributions"
+	rehearsalTitle = "Rehearsal"
+	volumesTitle   = "Volumes"
+	NotesTitle     = "Notes"
 )
 
 // fitScreen shortens the text of a check with problems until it fits the screen. It first leaves out the changes that the
@@ -43,5 +45,12 @@ func fitScreen(p *page.Page) {
 	if i := find(latencyTitle); i >= 0 && isTooLong() {
 		p.Parts[i].Visibility = page.Verbose
 		p.More = "For the latencies, the notes and all checks, add -v."
+	}
+	// What real servers did says more than the measurements from which the models predict it.
+	for _, title := range []string{SituationsTitle, volumesTitle} {
+		if i := find(title); i >= 0 && find(rehearsalTitle) >= 0 && isTooLong() {
+			p.Parts[i].Visibility = page.Verbose
+			p.More = "For the measurements of the volumes, the notes and all checks, add -v."
+		}
 	}
 }

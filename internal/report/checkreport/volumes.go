@@ -111,7 +111,7 @@ func (r volumesBuilder) notes(notesOf func(Builder) []string) []string {
 // volumesPart returns a row for each volume, which is marked with its verdict.
 func (r volumesBuilder) volumesPart() page.Part {
 	p := page.Part{
-		Title: "Volumes", KeepTogether: true,
+		Title: volumesTitle, KeepTogether: true,
 		Columns: []string{"Volumes", "#fsync p99", "#block write max", "#IOPS", "#write MB/s"},
 	}
 	names := r.shortNames()
