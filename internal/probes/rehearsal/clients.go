@@ -215,20 +215,23 @@ func (c *clients) awaitAPI(ctx context.Context) error {
 
 // timeColdLoads lowers the limits of the full streams by less than a block, so that they reach their next block at times
 // that are spread over a period. A light load would otherwise meet no cold block during a short copy, although it meets many
-// during a long one. It returns the last sequence before that block for each stream that will reach it.
+// during a long one. It returns the last sequence before that block for each stream that deletes its way towards one.
 func (c *clients) timeColdLoads(ctx context.Context, now survey, from, to time.Duration) (map[*stream]int64, error) {
 	var mu sync.Mutex
 	ends := map[*stream]int64{}
 	err := c.eachStream(ctx, func(ctx context.Context, s *stream) error {
 		state := now.fullest(s)
-		publishesMeanwhile := s.rate() * (to - from).Seconds()
-		if !s.Group.DeletesOldest() || !s.isCold() || int64(state.Messages) < 2*s.perBlock() || publishesMeanwhile < 2 {
+		if !s.Group.DeletesOldest() || !s.isCold() || int64(state.Messages) < 2*s.perBlock() || s.rate() == 0 {
 			return nil
 		}
 		end := s.endOfBlock(int64(state.First))
 		mu.Lock()
 		ends[s] = end
 		mu.Unlock()
+		if publishesMeanwhile := s.rate() * (to - from).Seconds(); publishesMeanwhile < 2 {
+			// Too slow to be timed. The stream still counts as one that should have met a cold block.
+			return nil
+		}
 		_, phase := math.Modf(float64(s.Index+1) * math.Sqrt2)
 		after := from.Seconds() + phase*(to-from).Seconds()
 		excess := end - int64(state.First) - int64(s.rate()*after)
