@@ -72,14 +72,14 @@ func (c testedCheck) comparedWith(load workload.Workload) results.TestedLoad {
 // predictDemand returns the demand of another load on the volume of a run. Where the run has measured more than the formula
 // gives, that factor holds for a higher load too.
 func (c testedCheck) predictDemand(run *results.Run, other serverSizing, isNoLighter bool) workload.Demand {
-	d := other.demand
+	tested, d := c.demand, other.demand
 	measured := evaluate.DemandOf(run)
 	// With sync always, the demand grows with the speed of the volume, so it says nothing about the other mode.
 	if measured == nil || other.workload.WaitsForFsync() != c.load.WaitsForFsync() {
 		return d
 	}
 	if fsync := evaluate.SpeedOf(run).Fsync; fsync > 0 && c.load.WaitsForFsync() { // slower fsyncs are shared by more messages
-		c.demand = c.load.DemandOn(fsync)
+		tested = c.load.DemandOn(fsync)
 		d = other.workload.DemandOn(fsync)
 	}
 	predict := func(observed, before, after float64) float64 {
@@ -92,11 +92,11 @@ func (c testedCheck) predictDemand(run *results.Run, other serverSizing, isNoLig
 		}
 		return value
 	}
-	d.WriteIOPS = predict(measured.WriteIOPS, c.demand.WriteIOPS, d.WriteIOPS)
-	d.WriteThroughput = predict(measured.WriteThroughput, c.demand.WriteThroughput, d.WriteThroughput)
-	d.Fsyncs = predict(measured.Fsyncs, c.demand.Fsyncs, d.Fsyncs)
-	sequential := predict(measured.ReadThroughput-measured.RandomReads, c.demand.ReadThroughput-c.demand.RandomReads, d.ReadThroughput-d.RandomReads)
-	d.RandomReads = predict(measured.RandomReads, c.demand.RandomReads, d.RandomReads)
+	d.WriteIOPS = predict(measured.WriteIOPS, tested.WriteIOPS, d.WriteIOPS)
+	d.WriteThroughput = predict(measured.WriteThroughput, tested.WriteThroughput, d.WriteThroughput)
+	d.Fsyncs = predict(measured.Fsyncs, tested.Fsyncs, d.Fsyncs)
+	sequential := predict(measured.ReadThroughput-measured.RandomReads, tested.ReadThroughput-tested.RandomReads, d.ReadThroughput-d.RandomReads)
+	d.RandomReads = predict(measured.RandomReads, tested.RandomReads, d.RandomReads)
 	d.ReadThroughput = sequential + d.RandomReads
 	d.ReadIOPS = d.ReadThroughput / workload.RequestSize
 	return d
