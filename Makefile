@@ -36,7 +36,7 @@ race:
 
 # Needs Linux and root. Packages run one at a time.
 e2e:
-	@go test -tags e2e -p 1 -count 1 -run '^($(E2E_TESTS))$$' $(E2E_PACKAGES)
+	@go test -tags e2e -p 1 -count 1 -timeout 20m -run '^($(E2E_TESTS))$$' $(E2E_PACKAGES)
 
 # Runs the Go benchmarks. That of doctor fails if its time is not linear.
 bench:

@@ -56,6 +56,7 @@ func TestCheckFlags(t *testing.T) {
 	runs := slices.Concat(workloadRuns(t), concurrencyRuns(), gateRuns(t))
 	t.Run("every flag is covered", func(t *testing.T) {
 		covered := map[string]bool{"--sudo": true, "--remote-binary": true} // by the tests over ssh; they affect no metric
+		covered["--rehearse"] = true                                        // by TestRehearsal, which needs a machine without other servers
 		for _, run := range runs {
 			for _, c := range run.flags {
 				covered[c.name()] = true

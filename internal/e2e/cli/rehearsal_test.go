@@ -129,7 +129,8 @@ func (h rehearsalHosts) slowDownLink(t *testing.T) {
 		_, err := os.Stat(filepath.Join(socket, "ctl"))
 		return err == nil
 	})
-	delay := fmt.Sprint(slowLinkDelay.Milliseconds())
+	// wirefilter counts whole milliseconds, so it may release a packet up to one of them early.
+	delay := fmt.Sprint(slowLinkDelay.Milliseconds() + 1)
 	startDaemon(t, h.in(userNamespace, `sleep infinity | wirefilter -v "$1:tap://far" -d $2`, socket, delay))
 }
 
