@@ -230,7 +230,7 @@ var gapTexts = map[measure.Gap]string{
 	measure.NoOldReads:   "its consumers and gets read only new messages",
 	measure.NoBacklog:    "its queues had no backlog",
 	evaluate.ShortCopy:   fmt.Sprintf("its smaller streams were copied in under %.0f s", evaluate.LevelTime.Seconds()),
-	evaluate.BusyCPUs:    "it was short of CPU time",
+	evaluate.BusyCPUs:    "the CPUs of a host were saturated during the copy",
 }
 
 // rehearsalLines says what a rehearsal has changed about the verdict, or why it could not.

@@ -67,7 +67,7 @@ func TestRehearsalDecides(t *testing.T) {
 		"no load of hosts": {func(r *measure.Rehearsal) { r.Hosts = nil }, results.Warn},
 
 		"a gap":               {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},
-		"short of CPU":        {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
+		"saturated CPUs":      {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
 		"a short, small copy": {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 39 }, results.Warn},
 		"a long, small copy":  {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 40 }, results.Pass},
 	} {
