@@ -15,7 +15,7 @@ E2E_PACKAGES = $(shell printf '%s\n' $(sort $(dir $(E2E_FILES))) | sed -n '$(sub
 E2E_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(E2E_FILES) | cut -c6- | sort -u | paste -s -d '|' -)
 
 # Packages that share memory between goroutines.
-RACE_PACKAGES = ./internal/probes/... ./internal/results/measure ./internal/sys/sampling ./internal/nats/jsload \
+RACE_PACKAGES = ./internal/probes/... ./internal/results/measure ./internal/sys/sampling ./internal/nats/jsload ./internal/nats/natsfs \
 	$(addprefix ./internal/engine/,input runner running worker)
 
 .PHONY: build fork test race e2e bench lint vuln validate pictures module release image push

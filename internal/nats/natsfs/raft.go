@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"sync"
 	"unsafe"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -97,7 +98,11 @@ func (s *Server) startGroup(name string, log *Store, recovering bool) (server.Ra
 		return nil, errors.New("nats-server's file store does not implement WAL")
 	}
 	cfg := &server.RaftConfig{Name: name, Store: log.dir, Log: wal, Track: true, Managed: true, Recovering: recovering}
-	node, err := serverStartRaftNode(s.ns, upstream.GlobalAccount, cfg, map[string]string{})
+	start := sync.OnceValues(func() (server.RaftNode, error) {
+		return serverStartRaftNode(s.ns, upstream.GlobalAccount, cfg, map[string]string{})
+	})
+	s.firstGroup.Do(func() { _, _ = start() }) // the next call returns the same results
+	node, err := start()
 	if err != nil {
 		return nil, fmt.Errorf("start Raft group %q: %w", name, err)
 	}

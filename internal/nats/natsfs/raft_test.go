@@ -1,7 +1,9 @@
 package natsfs
 
 import (
+	"fmt"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
@@ -49,5 +51,35 @@ func TestGroup(t *testing.T) {
 		if line != "[WRN] Waiting for routing to be established..." { // the groups have no peers
 			t.Errorf("unexpected warning %q", line)
 		}
+	}
+}
+
+// The race detector shows if the first groups of a server set up its account at the same time.
+func TestFirstGroupsStartTogether(t *testing.T) {
+	const servers, groups = 20, 8
+	for range servers {
+		s := openServer(t, Options{StoreDir: t.TempDir()})
+		var logs []*Store
+		for i := range groups {
+			name := fmt.Sprint("S-", i)
+			log, err := s.openLog(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := s.bootstrapGroup(name, log, []string{s.ns.Node()}); err != nil {
+				t.Fatal(err)
+			}
+			logs = append(logs, log)
+		}
+		var starting sync.WaitGroup
+		for _, log := range logs {
+			starting.Go(func() {
+				const recovering = false
+				if _, err := s.startGroup(log.Config().Name, log, recovering); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		starting.Wait()
 	}
 }

@@ -54,6 +54,10 @@ type Server struct {
 	opts      Options
 	key       Key
 
+	// firstGroup lets the first Raft group start alone, as the meta group of a real server does. That one creates the
+	// send queue of the system account without a lock.
+	firstGroup sync.Once
+
 	closeOnce sync.Once
 	closed    chan struct{} // closed when the shutdown has finished
 }
