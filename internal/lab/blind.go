@@ -50,11 +50,11 @@ type setupResult struct {
 	check   string  // the verdict with its reasons
 	fioP99  float64 // of fdatasync, in seconds
 	runs    clusterRuns
-	control *clusterResult // nil if every run kept the promise of PASS
+	control *rehearsed // nil if every run kept the promise of PASS
 }
 
 func newBlindCmd(r *runner) *cobra.Command {
-	const short = "Compare check with real clusters on 23 random setups (root and fio; 9 min per case)"
+	const short = "Compare check with real clusters on 23 random setups (root and fio; 15 min per case)"
 	b := &blindTest{runner: r}
 	cmd := r.command("cells", short, b.cases)
 	runCases := cmd.RunE
@@ -151,12 +151,12 @@ func (c setup) fioP99(ctx context.Context) (_ float64, err error) {
 }
 
 // clusterRuns are the repeated runs of a real cluster with one workload and volume.
-type clusterRuns []clusterResult
+type clusterRuns []rehearsed
 
 // outcomes returns those of the runs, the best first.
 func (runs clusterRuns) outcomes() (all []outcome) {
 	for _, run := range runs {
-		all = append(all, run.outcome())
+		all = append(all, run.Outcome)
 	}
 	slices.Sort(all)
 	return all
@@ -195,10 +195,10 @@ func (r setupResult) isDiscarded() bool {
 		return false
 	}
 	worst := slices.Max(r.runs.outcomes())
-	slowWithSpareCPUs := slices.ContainsFunc(r.runs, func(run clusterResult) bool {
-		return run.outcome() == worst && run.CPUBusy < maxCPUBusy
+	slowWithSpareCPUs := slices.ContainsFunc(r.runs, func(run rehearsed) bool {
+		return run.Outcome == worst && run.CPUBusy < maxCPUBusy
 	})
-	controlStalled := r.control.lost() || r.control.Load.MaxAck >= maxControlAck
+	controlStalled := r.control.Outcome == lostPublishes || r.control.MaxAck >= maxControlAck.Seconds()
 	return controlStalled || !slowWithSpareCPUs
 }
 

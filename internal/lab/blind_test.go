@@ -12,6 +12,8 @@ import (
 	"storebench/internal/faultfs"
 	"storebench/internal/profiles"
 	"storebench/internal/results"
+	"storebench/internal/results/measure"
+	"storebench/internal/testutil/runtest"
 )
 
 // Whatever the seed, the setups are valid, check gets the workload of the real cluster, and the shapes vary.
@@ -49,7 +51,7 @@ func checkSetup(t *testing.T, c setup) {
 	if c.shape.rate >= maxRate {
 		t.Errorf("%s does not reach its aim", c)
 	}
-	text, err := c.shape.yaml()
+	text, err := workloadYAML(c.shape.workload())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,39 +70,36 @@ func checkSetup(t *testing.T, c setup) {
 	}
 }
 
-// runWithAck returns a run that had the given max ack, and no other problem.
-func runWithAck(maxAck time.Duration) clusterResult {
-	return clusterResult{
-		Load: loadStats{Acked: 100, Due: 100, Delivered: 100, MaxAck: maxAck}, CPUBusy: 0.5, Replicated: true,
-		StreamFailover: 8 * time.Second, ConsumerFailover: 8 * time.Second, Rejoin: time.Minute,
-	}
-}
-
-var fastRun, slowRun, timedOutRun = runWithAck(time.Millisecond), runWithAck(2 * time.Second), runWithAck(5 * time.Second)
+var (
+	fastRun     = rehearsed{Outcome: keptPass, MaxAck: 0.001, CPUBusy: 0.5}
+	slowRun     = rehearsed{Outcome: keptWarn, MaxAck: 2, CPUBusy: 0.5}
+	lateRun     = rehearsed{Outcome: keptNone, MaxAck: 0.001, CPUBusy: 0.5}
+	timedOutRun = rehearsed{Outcome: lostPublishes, MaxAck: 5, CPUBusy: 0.5}
+)
 
 func TestOutcome(t *testing.T) {
+	waitsFor := func(d time.Duration) *measure.Distribution { return runtest.Distribution(runtest.Ops(100, d)) }
 	for name, tt := range map[string]struct {
-		change func(*clusterResult)
+		change func(r *measure.Rehearsal, steady, kill *measure.Phase)
 		want   outcome
 	}{
-		"healthy":                {func(*clusterResult) {}, keptPass},
-		"no replicas":            {func(r *clusterResult) { r.Replicated, r.StreamFailover = false, 0 }, keptPass},
-		"slow ack":               {func(r *clusterResult) { *r = slowRun }, keptWarn},
-		"slow stream failover":   {func(r *clusterResult) { r.StreamFailover = 16 * time.Second }, keptWarn},
-		"slow consumer failover": {func(r *clusterResult) { r.ConsumerFailover = 26 * time.Second }, keptWarn},
-		"late failover":          {func(r *clusterResult) { r.StreamFailover = 31 * time.Second }, keptNone},
-		"no failover":            {func(r *clusterResult) { r.ConsumerFailover = 0 }, keptNone},
-		"no rejoin":              {func(r *clusterResult) { r.Rejoin = 0 }, keptNone},
-		"consumers behind":       {func(r *clusterResult) { r.Load.Delivered = 90 }, keptNone},
-		"timeout":                {func(r *clusterResult) { *r = timedOutRun }, lostPublishes},
-		"rejected publish":       {func(r *clusterResult) { r.Load.Failed = 1 }, lostPublishes},
-		"lost leader":            {func(r *clusterResult) { r.LeaderChanged = true }, lostPublishes},
-		"no data":                {func(r *clusterResult) { r.Load = loadStats{} }, lostPublishes},
+		"healthy":                {func(*measure.Rehearsal, *measure.Phase, *measure.Phase) {}, keptPass},
+		"slow ack":               {func(_ *measure.Rehearsal, steady, _ *measure.Phase) { steady.Acks = waitsFor(3 * time.Second) }, keptWarn},
+		"slow stream failover":   {func(_ *measure.Rehearsal, _, kill *measure.Phase) { kill.Took = 16 }, keptWarn},
+		"slow consumer failover": {func(_ *measure.Rehearsal, _, kill *measure.Phase) { kill.ConsumersTook = 26 }, keptWarn},
+		"late failover":          {func(_ *measure.Rehearsal, _, kill *measure.Phase) { kill.Took = 31 }, keptNone},
+		"no rejoin":              {func(r *measure.Rehearsal, _, _ *measure.Phase) { r.Phases[2].TimedOut = true }, keptNone},
+		"consumers behind":       {func(r *measure.Rehearsal, _, _ *measure.Phase) { r.Verification.Undelivered = 10 }, keptNone},
+		"no data":                {func(r *measure.Rehearsal, _, _ *measure.Phase) { r.Verification.Acked = 0 }, keptNone},
+		"rejected publish":       {func(_ *measure.Rehearsal, steady, _ *measure.Phase) { steady.Acks.Failed = 1 }, lostPublishes},
+		"lost leader":            {func(_ *measure.Rehearsal, steady, _ *measure.Phase) { steady.LeadersLost = 1 }, lostPublishes},
 	} {
-		run := fastRun
-		tt.change(&run)
-		if got := run.outcome(); got != tt.want {
-			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		run := runtest.ReadFile(t, "../../docs/samples/rehearsal.json.zst").Check.Volumes[0]
+		r := run.Rehearsal
+		r.Phase(measure.ReplacePhase).Acks = waitsFor(time.Second)
+		tt.change(r, r.Phase(measure.SteadyPhase), r.Phase(measure.KillPhase))
+		if got, err := observeRehearsal(run); got.Outcome != tt.want || err != nil {
+			t.Errorf("%s: %v and the error %v, want %v", name, got, err, tt.want)
 		}
 	}
 }
@@ -110,15 +109,15 @@ func TestRepeatsAndDiscardedSetups(t *testing.T) {
 	busy.CPUBusy = 0.95
 	for name, tt := range map[string]struct {
 		runs                clusterRuns
-		control             *clusterResult
+		control             *rehearsed
 		needsRun, discarded bool
 	}{
-		"one run":                  {[]clusterResult{fastRun}, nil, true, false},
-		"two disagree":             {[]clusterResult{fastRun, slowRun}, nil, true, false},
-		"three disagree":           {[]clusterResult{fastRun, slowRun, timedOutRun}, &fastRun, false, false},
-		"control stalls":           {[]clusterResult{slowRun, slowRun}, new(runWithAck(time.Second)), false, true},
-		"saturated CPUs":           {[]clusterResult{busy, busy}, &fastRun, false, true},
-		"timeouts with spare CPUs": {[]clusterResult{busy, timedOutRun, busy}, &fastRun, false, false},
+		"one run":                  {[]rehearsed{fastRun}, nil, true, false},
+		"two disagree":             {[]rehearsed{fastRun, slowRun}, nil, true, false},
+		"three disagree":           {[]rehearsed{fastRun, slowRun, timedOutRun}, &fastRun, false, false},
+		"control stalls":           {[]rehearsed{slowRun, slowRun}, &rehearsed{MaxAck: 1}, false, true},
+		"saturated CPUs":           {[]rehearsed{busy, busy}, &fastRun, false, true},
+		"timeouts with spare CPUs": {[]rehearsed{busy, timedOutRun, busy}, &fastRun, false, false},
 	} {
 		r := setupResult{runs: tt.runs, control: tt.control}
 		if r.runs.needsRun() != tt.needsRun || r.isDiscarded() != tt.discarded {
@@ -131,10 +130,10 @@ func TestRepeatsAndDiscardedSetups(t *testing.T) {
 func TestScores(t *testing.T) {
 	var out strings.Builder
 	printScores(&out, []setupResult{
-		{verdict: results.Pass, runs: []clusterResult{fastRun, slowRun, fastRun}},
-		{verdict: results.Pass, runs: []clusterResult{slowRun, slowRun}},
-		{verdict: results.Warn, runs: []clusterResult{slowRun, timedOutRun, slowRun}},
-		{verdict: results.Fail, runs: []clusterResult{fastRun, fastRun}, fioP99: 0.02},
+		{verdict: results.Pass, runs: []rehearsed{fastRun, slowRun, fastRun}},
+		{verdict: results.Pass, runs: []rehearsed{slowRun, slowRun}},
+		{verdict: results.Warn, runs: []rehearsed{slowRun, timedOutRun, slowRun}},
+		{verdict: results.Fail, runs: []rehearsed{fastRun, fastRun}, fioP99: 0.02},
 	})
 	const want = `
 | check | PASS | 1 | 1 | 0 | 0 | 1 |

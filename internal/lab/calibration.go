@@ -5,15 +5,11 @@ package main
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/profiles/workload"
 )
-
-// failoverOnly is the load time of a setup that is about the failover and the restart.
-const failoverOnly = 30 * time.Second
 
 // The shapes that several calibration setups have.
 var (
@@ -35,10 +31,8 @@ var halfGP3 = []string{"iops 1500 per 256KiB", "flush 1ms", "bandwidth 62MB/s"}
 
 // calibrationSetups are those from which the thresholds of the default profile were chosen.
 var calibrationSetups = []setup{
-	// Does writeback in phase cause slow acks?
-	{volume: setupVolume("ext4", cloudQueue, halfGP3...), shape: manyStreams, inPhase: true},
+	// Does the writeback of many streams cause slow acks?
 	{volume: setupVolume("ext4", cloudQueue, halfGP3...), shape: manyStreams},
-	{volume: setupVolume("ext4", cloudQueue), shape: manyStreams, inPhase: true},
 
 	// Up to which utilization of a small throughput do publishes not time out?
 	{volume: setupVolume("ext4", loopQueue, "bandwidth 19MB/s"), shape: fewStreams},
@@ -93,19 +87,19 @@ var calibrationSetups = []setup{
 
 	// What do servers suffer from a volume that makes their restart slow?
 	{volume: setupVolume("ext4", loopQueue, "read 300ms"), shape: defaultShape},
-	{volume: setupVolume("ext4", loopQueue, "flush 50ms"), shape: defaultShape, duration: failoverOnly},
+	{volume: setupVolume("ext4", loopQueue, "flush 50ms"), shape: defaultShape},
 
 	// Which election time or utilization of the IOPS predicts a slow failover?
-	{volume: setupVolume("ext4", cloudQueue, "iops 1000", "flush 2ms"), shape: manyGroupsR3, duration: failoverOnly},
-	{volume: setupVolume("ext4", cloudQueue, "iops 450"), shape: manyGroupsR3, duration: failoverOnly},
-	{volume: setupVolume("ext4", loopQueue, "iops 600"), shape: shape{streams: 200, rate: 200, size: 128}, duration: failoverOnly},
-	{volume: setupVolume("ext4", loopQueue, "iops 500"), shape: shape{streams: 8, consumers: 70, rate: 500, size: 256}, duration: failoverOnly},
+	{volume: setupVolume("ext4", cloudQueue, "iops 1000", "flush 2ms"), shape: manyGroupsR3},
+	{volume: setupVolume("ext4", cloudQueue, "iops 450"), shape: manyGroupsR3},
+	{volume: setupVolume("ext4", loopQueue, "iops 600"), shape: shape{streams: 200, rate: 200, size: 128}},
+	{volume: setupVolume("ext4", loopQueue, "iops 500"), shape: shape{streams: 8, consumers: 70, rate: 500, size: 256}},
 
 	// Do servers keep up and rejoin with sync always?
-	{volume: setupVolume("xfs", loopQueue, "iops 500", "flush 1ms"), shape: syncedShape(4, 4, 376), duration: failoverOnly},
-	{volume: setupVolume("ext4", loopQueue, "flush 15ms"), shape: syncedShape(4, 43, 200), duration: failoverOnly},
-	{volume: setupVolume("ext4", loopQueue, "flush 3ms"), shape: syncedShape(1, 1, 400), duration: failoverOnly},
-	{volume: setupVolume("ext4", loopQueue, "flush 2ms"), shape: shape{streams: 1, rate: 180, size: 1 << 10, r1: true, syncAlways: true}, duration: failoverOnly},
+	{volume: setupVolume("xfs", loopQueue, "iops 500", "flush 1ms"), shape: syncedShape(4, 4, 376)},
+	{volume: setupVolume("ext4", loopQueue, "flush 15ms"), shape: syncedShape(4, 43, 200)},
+	{volume: setupVolume("ext4", loopQueue, "flush 3ms"), shape: syncedShape(1, 1, 400)},
+	{volume: setupVolume("ext4", loopQueue, "flush 2ms"), shape: shape{streams: 1, rate: 180, size: 1 << 10, r1: true, syncAlways: true}},
 }
 
 // setupAtUtilization returns a setup whose streams take a percentage of a volume like gp3, by the demand formula.
@@ -133,7 +127,7 @@ func syncedShape(streams, consumers, rate int) shape {
 }
 
 func newCalibrationCmd(r *runner) *cobra.Command {
-	const short = "Compare check with a real cluster on the setups that set the thresholds (root and fio; 9 min per case)"
+	const short = "Compare check with a real cluster on the setups that set the thresholds (root and fio; 15 min per case)"
 	var saveDir string
 	cmd := r.command("calibration", short, func(context.Context) (cases []testCase, _ error) {
 		for _, c := range calibrationSetups {

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -82,7 +81,7 @@ func (c clusterCase) flags() string {
 }
 
 func newClusterCmd(r *runner) *cobra.Command {
-	var o clusterOptions
+	var plans string
 	var seed uint64
 	var count int
 	cmd := r.command("cluster", "Run the load that plan recommends on a real 3-node cluster (root; 10 min per case)",
@@ -90,21 +89,14 @@ func newClusterCmd(r *runner) *cobra.Command {
 			const expected = "the median run keeps the promise of PASS, and every run that of WARN"
 			for i, c := range generateClusterCases(seed, count) {
 				name := fmt.Sprintf("%d: %s %s", i+1, strings.Join(c.faults, ", "), c.flags())
-				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, o) }})
+				cases = append(cases, testCase{name, expected, func(ctx context.Context, t trial) (observation, error) { return c.run(ctx, r, t, plans) }})
 			}
 			return cases, nil
 		})
-	cmd.Flags().DurationVar(&o.duration, "time", 130*time.Second, "`TIME` of load before the leader is killed; the default includes a periodic sync")
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "generate the cases with seed `N`")
 	cmd.Flags().IntVar(&count, "cells", 4, "generate `N` cases")
-	cmd.Flags().StringVar(&o.plans, "plans", "", "keep the result file of each plan in `DIR`, and reuse those that are there")
+	cmd.Flags().StringVar(&plans, "plans", "", "keep the result file of each plan in `DIR`, and reuse those that are there")
 	return cmd
-}
-
-// clusterOptions are the flags of the cluster experiment.
-type clusterOptions struct {
-	duration time.Duration
-	plans    string
 }
 
 // plan returns the plan of the case: from dir if it is there, and otherwise a new one, which it saves
@@ -121,10 +113,10 @@ func (c clusterCase) plan(ctx context.Context, r *runner, t trial, dir string) (
 	return run, err
 }
 
-// run plans the capacity of a volume, and then runs a cluster with full streams at the recommended load. It repeats
-// the cluster as the blind test does.
-func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptions) (observation, error) {
-	run, err := c.plan(ctx, r, t, o.plans)
+// run plans the capacity of a volume, and then rehearses the recommended load. It repeats
+// the rehearsal as the blind test does.
+func (c clusterCase) run(ctx context.Context, r *runner, t trial, plans string) (observation, error) {
+	run, err := c.plan(ctx, r, t, plans)
 	if err != nil {
 		return observation{}, err
 	}
@@ -142,10 +134,11 @@ func (c clusterCase) run(ctx context.Context, r *runner, t trial, o clusterOptio
 	}
 	observed := fmt.Sprintf("plan (%.0f s): recommended %g msg/s, limit %s msg/s.",
 		run.Plan.Check.Since(run.Plan.Ended), plan.Recommended.Rate, limit)
-	spec := clusterSpec{workload: clusterLoad{Workload: run.Plan.Check.Workload.At(workload.Scenario{Rate: plan.Recommended.Factor}), steady: true}}
+	servers := deployment{workload: run.Plan.Check.Workload.At(workload.Scenario{Rate: plan.Recommended.Factor}), disk: faulty(c.faults...)}
+	servers.workload.Server.Version = "" // the embedded one, which the plan has recorded
 	var runs clusterRuns
 	for runs.needsRun() {
-		result, err := r.observeCluster(ctx, t, spec, c.faults, o.duration)
+		_, result, err := servers.rehearse(ctx, r, t)
 		if err != nil {
 			return observation{}, fmt.Errorf("%s %w", observed, err)
 		}

@@ -39,8 +39,6 @@ func TestKnownWrongPredictionsNameRealCases(t *testing.T) {
 
 // No list excuses the grade wrong, so every experiment must give it to a wrong exit 0.
 func TestWrongExitZeroCannotBeListed(t *testing.T) {
-	lateFailover := fastRun
-	lateFailover.StreamFailover = time.Minute
 	for _, status := range qualifies {
 		expectWrong := func(name string, got grade) {
 			t.Helper()
@@ -54,7 +52,7 @@ func TestWrongExitZeroCannotBeListed(t *testing.T) {
 				expectWrong(c.name, c.grade(status, false))
 			}
 		}
-		for _, runs := range []clusterRuns{{fastRun, timedOutRun, fastRun}, {lateFailover, lateFailover}} {
+		for _, runs := range []clusterRuns{{fastRun, timedOutRun, fastRun}, {lateRun, lateRun}} {
 			expectWrong("valid setup", setupResult{verdict: status, runs: runs, control: &fastRun}.grade())
 			expectWrong("discarded setup", setupResult{verdict: status, runs: runs, control: &slowRun}.grade())
 		}
@@ -66,7 +64,7 @@ func TestWrongExitZeroCannotBeListed(t *testing.T) {
 func TestGradeSetup(t *testing.T) {
 	for name, tt := range map[string]struct {
 		verdict      results.Status
-		run, control clusterResult
+		run, control rehearsed
 		want         grade
 	}{
 		"PASS kept":       {results.Pass, fastRun, fastRun, correct},
@@ -86,8 +84,6 @@ func TestGradeSetup(t *testing.T) {
 }
 
 func TestGradeRecommendation(t *testing.T) {
-	noRejoin := fastRun
-	noRejoin.Rejoin = 0
 	for name, tt := range map[string]struct {
 		runs clusterRuns
 		want grade
@@ -95,7 +91,7 @@ func TestGradeRecommendation(t *testing.T) {
 		"one slow run":     {clusterRuns{slowRun, fastRun, fastRun}, correct},
 		"two slow runs":    {clusterRuns{slowRun, fastRun, slowRun}, wrong},
 		"one timeout":      {clusterRuns{timedOutRun, fastRun, fastRun}, wrong},
-		"one lost replica": {clusterRuns{noRejoin, fastRun, fastRun}, wrong},
+		"one lost replica": {clusterRuns{lateRun, fastRun, fastRun}, wrong},
 	} {
 		if got := gradeRecommendation(tt.runs); got != tt.want {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
@@ -112,7 +108,7 @@ func TestContradictingPlanIsUndecided(t *testing.T) {
 	if err := saveResult(file, filepath.Join(plans, "case.json.zst")); err != nil {
 		t.Fatal(err)
 	}
-	got, err := clusterCase{}.run(t.Context(), nil, trial{name: "case"}, clusterOptions{plans: plans})
+	got, err := clusterCase{}.run(t.Context(), nil, trial{name: "case"}, plans)
 	if err != nil || got.grade != undecided {
 		t.Errorf("got %+v and the error %v, want %v", got, err, undecided)
 	}

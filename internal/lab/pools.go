@@ -6,11 +6,8 @@ package main
 // disk each, or three directories on one disk, which is a pool.
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -45,13 +42,6 @@ func limitedSetup(s shape, faults ...string) setup {
 	return setup{volume: setupVolume("ext4", loopQueue, faults...), shape: s}
 }
 
-// failoverSetup is like limitedSetup for a shape whose failover needs more of the volume than its steady load.
-func failoverSetup(s shape, faults ...string) setup {
-	c := limitedSetup(s, faults...)
-	c.duration = failoverOnly
-	return c
-}
-
 var fewGroupsR3 = shape{streams: 4, consumers: 12, rate: 200, size: 1 << 10}
 
 var poolCases = []poolCase{
@@ -59,10 +49,10 @@ var poolCases = []poolCase{
 	{limitedSetup(heavyStreams(90), "flush 1ms", "bandwidth 70MB/s"), separateDisks, qualifies},
 	{limitedSetup(heavyStreams(20), "flush 1ms", "bandwidth 100MB/s"), onePool, qualifies},
 	{limitedSetup(heavyStreams(90), "flush 1ms", "bandwidth 20MB/s"), separateDisks, fail},
-	{failoverSetup(manyGroupsR3, "flush 2ms", "iops 1000"), onePool, fail},
-	{failoverSetup(manyGroupsR3, "flush 2ms", "iops 1000"), separateDisks, qualifies},
-	{failoverSetup(fewGroupsR3, "flush 1ms", "iops 2000"), onePool, qualifies},
-	{failoverSetup(manyGroupsR3, "flush 2ms", "iops 300"), separateDisks, fail},
+	{limitedSetup(manyGroupsR3, "flush 2ms", "iops 1000"), onePool, fail},
+	{limitedSetup(manyGroupsR3, "flush 2ms", "iops 1000"), separateDisks, qualifies},
+	{limitedSetup(fewGroupsR3, "flush 1ms", "iops 2000"), onePool, qualifies},
+	{limitedSetup(manyGroupsR3, "flush 2ms", "iops 300"), separateDisks, fail},
 }
 
 func (c poolCase) String() string {
@@ -92,17 +82,8 @@ func newPoolsCmd(r *runner) *cobra.Command {
 		}
 		return cases, nil
 	})
-	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`, and reuse those of real servers")
+	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`")
 	return cmd
-}
-
-// observe runs the case on three real servers.
-func (c poolCase) observe(ctx context.Context, r *runner, t trial, saveDir string) (clusterResult, error) {
-	load := clusterLoad{Workload: c.shape.workload(), steady: true}
-	spec := clusterSpec{workload: load, disk: c.disk(), pooled: c.pooled}
-	return reuse(saveDir, t.name+"-real", func() (clusterResult, error) {
-		return r.observeCluster(ctx, t, spec, c.volume.faults, cmp.Or(c.duration, loadTime))
-	})
 }
 
 // wantedSharing returns what the check must say about the limit of the disks.
@@ -123,15 +104,11 @@ func (c poolCase) limitedResource() metrics.Metric {
 
 // compare grades a check of three volumes by our prediction, by real servers, and by what it says of their limit.
 func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	real, err := c.observe(ctx, r, t, saveDir)
+	file, real, err := deployment{c.shape.workload(), c.disk(), c.pooled}.rehearse(ctx, r, t)
 	if err != nil {
 		return observation{}, err
 	}
-	file, err := r.checkThree(ctx, t, c.disk(), c.shape, c.pooled)
-	if err != nil {
-		return observation{}, err
-	}
-	verdict := evaluate.OfCheck(file.Check).Verdict
+	verdict := evaluate.OfCheck(evaluate.WithoutRehearsal(file.Check)).Verdict
 	observed := describeCheck(verdict)
 	hasRightLimit := false
 	for _, combined := range evaluate.CombinedCapacities(file.Check) {
@@ -141,35 +118,7 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 			observed += fmt.Sprintf(". Limit: %s, %.4g alone and %.4g together", combined.Limit, combined.Alone, combined.Together)
 		}
 	}
-	observed += fmt.Sprintf(". Took %.0f s. Real: %s.", file.Recording().Since(file.Recording().Ended), real)
-	grade := min(gradeStatus(verdict.Status, c.want), gradePromise(verdict.Status, real.outcome()), correctIf(hasRightLimit))
+	observed += fmt.Sprintf(". Real: %s.", real)
+	grade := min(gradeStatus(verdict.Status, c.want), gradePromise(verdict.Status, real.Outcome), correctIf(hasRightLimit))
 	return observation{observed, grade}, t.save(file, saveDir)
-}
-
-// checkThree checks three volumes together, which are directories of one disk if they are pooled.
-func (r *runner) checkThree(ctx context.Context, t trial, spec volumeSpec, s shape, pooled bool, flags ...string) (_ results.File, err error) {
-	text, err := s.yaml()
-	if err != nil {
-		return results.File{}, err
-	}
-	args, err := t.profileFlags(text)
-	if err != nil {
-		return results.File{}, err
-	}
-	var disk *volume
-	for server := range testcluster.Size {
-		if disk == nil || !pooled {
-			disk, err = spec.mount(ctx)
-			if err != nil {
-				return results.File{}, err
-			}
-			defer closeInto(&err, disk)
-		}
-		dir := filepath.Join(disk.dir, serverName(server))
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			return results.File{}, err
-		}
-		args = append(args, dir)
-	}
-	return r.measure(ctx, t, nil, slices.Concat([]string{"check"}, args, flags)...)
 }

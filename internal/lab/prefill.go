@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,7 +20,6 @@ import (
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/probes"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/results"
 	"storebench/internal/sys/randdata"
 	sysvolume "storebench/internal/sys/volume"
 	"storebench/internal/sys/writeback"
@@ -29,6 +27,9 @@ import (
 
 // maxAgingBytes limits the puts that age one KV bucket.
 const maxAgingBytes = 32 << 20
+
+// usualLoadTime includes the periodic sync of every store.
+const usualLoadTime = 3 * time.Minute
 
 // content returns what a stream holds before the load starts.
 func (w clusterLoad) content(s *jsload.Stream) workload.SteadyState {
@@ -40,7 +41,7 @@ func (w clusterLoad) content(s *jsload.Stream) workload.SteadyState {
 		g.Config.MaxMsgs = math.MaxInt32 // createStreams sets this limit, which changes the block size
 	}
 	perBlock := max(1, w.Server.BlockSize(g)/s.RecordSize())
-	duration := cmp.Or(w.duration, loadTime+results.WarnPromise.ConsumerFailover)
+	duration := cmp.Or(w.duration, usualLoadTime)
 	content := w.SteadyState(s.GroupIndex, s.Position, perBlock, duration)
 
 	// Unlike the emulator, real gets need the whole stream, and a real replay cannot go back.
@@ -147,13 +148,9 @@ func (c *cluster) makeCold(ctx context.Context) error {
 		if err := probes.Syncfs(c.store(i)); err != nil {
 			return err
 		}
-		logs, _ := filepath.Glob(filepath.Join(c.store(i), "jetstream", "*", "_js_", "*")) // the pattern is valid
-		var stores []*writeback.Store
-		for _, dir := range logs {
-			stores = append(stores, &writeback.Store{Dir: dir})
-		}
+		stores := writeback.StoresIn(testcluster.RaftGroupsDir(c.store(i)))
 		for _, s := range c.workload.layout().Streams {
-			store := &writeback.Store{Dir: filepath.Join(c.store(i), "jetstream", testcluster.Account, "streams", s.Name), Evict: c.workload.content(s).Cold}
+			store := &writeback.Store{Dir: testcluster.StreamDir(c.store(i), s.Name), Evict: c.workload.content(s).Cold}
 			stores = append(stores, store)
 			for n, path := range writeback.Blocks(store.Dir) {
 				if n > 0 && store.Evict {
@@ -163,21 +160,10 @@ func (c *cluster) makeCold(ctx context.Context) error {
 				}
 			}
 		}
-		if !c.workload.inPhase {
-			randomizePhases(stores)
-		}
+		writeback.SpreadAges(stores)
 		flushers.Go(func() error { return writeback.Run(ctx, stores) })
 	}
 	return nil
-}
-
-// randomizePhases gives the newest block of each store a random age. On a server that has run for long, the ages
-// are independent, because each starts again with a new block, a snapshot or a periodic sync.
-func randomizePhases(stores []*writeback.Store) {
-	for _, s := range stores {
-		s.DirtyBytes = 1
-		s.DirtyFor = rand.N(workload.WritebackAge)
-	}
 }
 
 // evictTree syncs the files under dir and evicts them from the page cache.

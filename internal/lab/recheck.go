@@ -34,11 +34,8 @@ func newRecheckCmd(r *runner) *cobra.Command {
 				if c.shape.streams > maxReplacedStreams {
 					return observation{observed + ". Too many streams for a real replacement", falseFail}, nil
 				}
-				real, err := reuse(saveDir, t.name+"-rehearsed", func() (rehearsed, error) {
-					_, real, err := worstReplacementOf(c).rehearse(ctx, r, t)
-					return real, err
-				})
-				observed += ". Rehearsal: " + real.Text
+				real, err := worstReplacementOf(c).deployment().observe(ctx, r, t, saveDir, "rehearsed")
+				observed += ". Rehearsal: " + real.String()
 				return observation{observed, gradePromise(verdict.Status, max(recorded.real, real.Outcome))}, err
 			}
 			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "real servers " + recorded.real.String(), run})

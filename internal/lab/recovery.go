@@ -8,16 +8,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/profiles/workload"
-	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
-	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
 )
 
@@ -41,18 +38,18 @@ func (c replacementCase) String() string {
 	return text
 }
 
-// disk returns the simulated disk of each server, or that of the pool.
-func (c replacementCase) disk() volumeSpec {
+// deployment returns the servers of the case, on disks with room for their streams.
+func (c replacementCase) deployment() deployment {
 	disk := c.volume
 	disk.fs = cmp.Or(disk.fs, "ext4")
-	disk.size = 2*int64(c.shape.stored) + volumeSize
+	disk.size = 3*int64(c.shape.stored)/2 + volumeSize
 	if c.pooled {
 		disk.size *= testcluster.Size
 	}
 	if c.megabytes > 0 {
 		disk.faults = gp3With(c.megabytes)
 	}
-	return disk
+	return deployment{c.shape.workload(), disk, c.pooled}
 }
 
 // prediction is what the model says of a replacement.
@@ -78,67 +75,9 @@ func (p prediction) String() string {
 		p.Wait, p.Seconds, p.memory.WithGoMemLimit/(1<<20), p.memory.WithoutGoMemLimit/(1<<20))
 }
 
-// rehearsed is what real servers did in a rehearsal.
-type rehearsed struct {
-	Outcome outcome // the best promise that they kept
-	Text    string
-}
-
-// rehearse checks three volumes, and runs real servers on them.
-func (c replacementCase) rehearse(ctx context.Context, r *runner, t trial) (results.File, rehearsed, error) {
-	flags := []string{"--rehearse"}
-	if c.shape.version != "" {
-		server, err := r.natsReleasePath(ctx, c.shape.version)
-		if err != nil {
-			return results.File{}, rehearsed{}, err
-		}
-		flags = append(flags, "--nats-server", server)
-	}
-	file, err := r.checkThree(ctx, t, c.disk(), c.shape, c.pooled, flags...)
-	if err != nil {
-		return file, rehearsed{}, err
-	}
-	real, err := observeRehearsal(file.Check.Volumes[0])
-	return file, real, err
-}
-
-// observeRehearsal returns what the servers did in the rehearsal of a run, whatever the cause was.
-func observeRehearsal(run *results.Run) (real rehearsed, _ error) {
-	r := run.Rehearsal
-	if r == nil || len(r.Phases) == 0 || r.Problem != "" {
-		return real, fmt.Errorf("the rehearsal did not end: %s", cmp.Or(r, &measure.Rehearsal{}).Problem)
-	}
-	real.Outcome = keptPass
-	var phases []string
-	for _, p := range r.Phases {
-		real.Outcome = max(real.Outcome, outcomeOfPhase(run, p))
-		memory, _ := r.PeakMemory(p)
-		phases = append(phases, fmt.Sprintf("%s: max ack %.2f s, %d lost, %.1f s, memory %d MiB",
-			p.Name, p.Acks.Max(), p.Acks.Lost(), p.Took, memory>>20))
-	}
-	if evaluate.JudgeReplicas(r).IsProblem() {
-		real.Outcome = max(real.Outcome, keptNone)
-	}
-	real.Text = fmt.Sprintf("%s (%s)", real.Outcome, strings.Join(phases, "; "))
-	return real, nil
-}
-
-func outcomeOfPhase(run *results.Run, p measure.Phase) outcome {
-	f := evaluate.JudgePhase(run, p)
-	switch {
-	case p.Acks.Lost() > 0 || p.LeadersLost > 0:
-		return lostPublishes
-	case !f.IsProblem():
-		return keptPass
-	case f.Outcome == evaluate.Warned || f.Outcome == evaluate.Undecided:
-		return keptWarn
-	}
-	return keptNone
-}
-
 // compare grades the verdict that the models alone give by what real servers do.
 func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
-	file, real, err := c.rehearse(ctx, r, t)
+	file, real, err := c.deployment().rehearse(ctx, r, t)
 	if err != nil {
 		return observation{}, err
 	}
@@ -148,7 +87,7 @@ func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDi
 	if recovery := capacity.RecoveryOf(modeled); recovery != nil && recovery.Replacement != nil {
 		observed += fmt.Sprintf("; %s", prediction{*recovery.Replacement, recovery.Memory.Catchup})
 	}
-	observed += fmt.Sprintf(". Real: %s. With the rehearsal: %s.", real.Text, evaluate.OfCheck(file.Check).Verdict.Status)
+	observed += fmt.Sprintf(". Real: %s. With the rehearsal: %s.", real, evaluate.OfCheck(file.Check).Verdict.Status)
 	return observation{observed, gradePromise(verdict.Status, real.Outcome)}, t.save(file, saveDir)
 }
 
@@ -169,8 +108,20 @@ func (s shape) limited(mebibytes units.Size) shape {
 	return s
 }
 
+// withOneGiB returns s on servers with a memory limit of 1 GiB, and the GOMEMLIMIT of 90% that the Helm chart suggests.
+func (s shape) withOneGiB() shape {
+	s.settings = serverSettings{memory: 1 << 30, goMemLimit: 921 << 20}
+	return s
+}
+
 var recoveryCases = []replacementCase{
+	// A driver that shares no code with storebench saw a max ack of 3.5 s, 0.8 s and 2.7 s, a kill, and lost publishes.
+	{megabytes: 125, shape: shape{streams: 40, consumers: 40, rate: 200, size: 8 << 10, stored: 2e9}},
+	{megabytes: 125, shape: shape{streams: 10, consumers: 10, rate: 100, size: 8 << 10, stored: 2e9}.withOneGiB()},
 	{megabytes: 125, shape: lightStreams(32, 1500)},
+	{megabytes: 125, shape: lightStreams(32, 1500).withOneGiB()},
+	{megabytes: 60, shape: lightStreams(24, 1125)},
+
 	{megabytes: 125, shape: lightStreams(32, 1500).limited(1536)},
 	{megabytes: 125, shape: lightStreams(32, 2800).limited(2600).changed(func(s *shape) { s.rate = 64 })},
 	{megabytes: 40, shape: lightStreams(4, 1000)},

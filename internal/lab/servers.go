@@ -2,6 +2,9 @@
 
 package main
 
+// This file has the servers of the experiments that a rehearsal cannot serve. They count a server's I/O, time its start, let
+// nats-server place the streams, or inject faults for doctor. What a verdict promises is tested in truth.go.
+
 import (
 	"cmp"
 	"context"
@@ -31,7 +34,6 @@ type clusterSpec struct {
 	profiled      bool // the servers have a profiling port
 	proxied       bool // routes pass through a proxy that can partition them
 	peersInMemory bool // only server 0 has a simulated volume, which saves CPU time
-	pooled        bool // all servers store on the volume of server 0
 	// settings are those with which the first servers start. Without any, server 0 gets the workload's memory limit.
 	settings []serverSettings
 }
@@ -132,10 +134,6 @@ func (c *cluster) start(ctx context.Context, natsServer string, spec clusterSpec
 
 // mount creates the volume of server i.
 func (c *cluster) mount(ctx context.Context, i int, spec clusterSpec) error {
-	if i > 0 && spec.pooled {
-		c.mounts[i] = c.mounts[0]
-		return nil
-	}
 	if i > 0 && spec.peersInMemory {
 		v, err := volumetest.NewTmpfs(ctx, "", volumeSize)
 		if err != nil {
@@ -199,6 +197,28 @@ func (c *cluster) setFaults(servers []int, texts ...string) error {
 		}
 	}
 	return err
+}
+
+// restartCold starts a stopped server with none of its files in the page cache, on a volume with the given
+// faults. It returns the time until it is healthy, or 0 after the timeout.
+func (c *cluster) restartCold(ctx context.Context, server int, faults []string, timeout time.Duration) (time.Duration, error) {
+	only := []int{server}
+	if err := errors.Join(c.setFaults(only), evictTree(c.store(server)), c.setFaults(only, faults...)); err != nil {
+		return 0, err
+	}
+	start := time.Now()
+	if err := c.Node(server).Restart(); err != nil {
+		return 0, err
+	}
+	for time.Since(start) < timeout {
+		if c.Node(server).Healthy(ctx) {
+			return time.Since(start), nil
+		}
+		if err := errors.Join(c.Node(server).Err(), sleep(ctx, 50*time.Millisecond)); err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
 }
 
 // addToCgroup moves servers into a cgroup until heal.

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -28,10 +27,6 @@ import (
 type setup struct {
 	volume volumeSpec
 	shape  shape
-	// inPhase is that of clusterLoad.
-	inPhase bool
-	// duration is that of the real load before the kill; 0 is loadTime.
-	duration time.Duration
 }
 
 // shape is a workload of one stream group. Its zero values are limits retention, R3, no encryption and default sync.
@@ -99,9 +94,9 @@ func (s shape) workload() workload.Workload {
 	return w
 }
 
-// yaml returns the workload of s as the indented value of a profile's key.
-func (s shape) yaml() (string, error) {
-	text, err := yaml.Marshal(s.workload())
+// workloadYAML returns a workload as the indented value of a profile's key.
+func workloadYAML(w workload.Workload) (string, error) {
+	text, err := yaml.Marshal(w)
 	return strings.ReplaceAll(string(text), "\n", "\n  "), err
 }
 
@@ -110,12 +105,7 @@ func setupVolume(fs string, shortQueue bool, faults ...string) volumeSpec {
 	return volumeSpec{fs: fs, shortQueue: shortQueue, faults: faults}
 }
 
-func (c setup) String() string {
-	if c.inPhase {
-		return fmt.Sprintf("%s, writeback in phase: %s", c.volume, c.shape)
-	}
-	return fmt.Sprintf("%s: %s", c.volume, c.shape)
-}
+func (c setup) String() string { return fmt.Sprintf("%s: %s", c.volume, c.shape) }
 
 // sizedVolume returns the setup's volume, with free space for its streams and Raft logs.
 func (c setup) sizedVolume() volumeSpec {
@@ -148,7 +138,7 @@ func (c setupTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 			return evaluate.Verdict{}, err
 		}
 	}
-	text, err := c.shape.yaml()
+	text, err := workloadYAML(c.shape.workload())
 	if err != nil {
 		return evaluate.Verdict{}, err
 	}
@@ -159,13 +149,11 @@ func (c setupTrial) check(ctx context.Context) (evaluate.Verdict, error) {
 	return evaluate.Run(run), c.save(results.File{Check: run.Whole()}, c.saveDir)
 }
 
-// observe runs the setup on a real cluster whose volumes have the given faults. label names the saved result.
-func (c setupTrial) observe(ctx context.Context, label string, faults []string) (clusterResult, error) {
-	load := clusterLoad{Workload: c.shape.workload(), steady: true, inPhase: c.inPhase}
-	spec := clusterSpec{workload: load, disk: c.sizedVolume()}
-	result, err := reuse(c.saveDir, c.name+"-"+label, func() (clusterResult, error) {
-		return c.runner.observeCluster(ctx, c.trial, spec, faults, cmp.Or(c.duration, loadTime))
-	})
+// observe rehearses the setup on volumes that have the given faults. label names the saved result.
+func (c setupTrial) observe(ctx context.Context, label string, faults []string) (rehearsed, error) {
+	disk := c.sizedVolume()
+	disk.faults = faults
+	result, err := deployment{workload: c.shape.workload(), disk: disk}.observe(ctx, c.runner, c.trial, c.saveDir, label)
 	if err != nil {
 		return result, fmt.Errorf("%s: %w", label, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/profiles/workload"
+	"storebench/internal/text/units"
 )
 
 // Consumers are the clients that read the consumers of a workload. Set the fields, then call Start.
@@ -28,6 +29,9 @@ type Consumers struct {
 	Unfiltered bool
 	// From, if set, returns the stream sequence at which a consumer starts; 0 is the oldest message.
 	From func(*Stream, Consumer) uint64
+	// Pace, if set, returns the stream sequences per second at which a consumer reads old messages, or 0 if it takes messages
+	// as they come. Only a pull consumer can keep a pace, and it begins when StartPacing is called.
+	Pace func(*Stream, Consumer) float64
 	// InactiveThreshold is the idle time after which the servers remove a consumer; 0 is never.
 	InactiveThreshold time.Duration
 	// Observe, if set, is called for the first delivery of each message to each consumer.
@@ -42,6 +46,7 @@ type Consumers struct {
 	reading context.Context
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
+	pacing  chan struct{} // closed by StartPacing
 }
 
 // CreateTimeout returns the time to allow for creating n consumers.
@@ -53,6 +58,7 @@ func CreateTimeout(n int) time.Duration {
 // also be called after an error.
 func (c *Consumers) Start(ctx context.Context, l Layout) error {
 	c.reading, c.cancel = context.WithCancel(context.Background())
+	c.pacing = make(chan struct{})
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(cmp.Or(c.Concurrency, 8))
 	for _, stream := range l.Streams {
@@ -69,6 +75,17 @@ func (c *Consumers) Start(ctx context.Context, l Layout) error {
 		return fmt.Errorf("create %d consumers: %w", l.Workload.ConsumerCount(), cmp.Or(context.Cause(ctx), err))
 	}
 	return nil
+}
+
+// StartPacing lets the consumers that have a Pace begin. Call it once, after Start.
+func (c *Consumers) StartPacing() { close(c.pacing) }
+
+// deliveryRate returns the messages per second that a consumer should receive, or 0 if it has no pace.
+func (c *Consumers) deliveryRate(s *Stream, reader Consumer) float64 {
+	if c.Pace == nil {
+		return 0
+	}
+	return c.Pace(s, reader) / float64(s.audiences[reader.Audience].partitions)
 }
 
 // start creates a consumer and starts reading from it.
@@ -99,7 +116,7 @@ func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error
 		consumer, err := js.CreateOrUpdateConsumer(ctx, s.Name, config)
 		if err == nil {
 			c.MaxAckPending.Store(int64(max(0, consumer.CachedInfo().Config.MaxAckPending)))
-			c.loops.Go(func() { c.pull(consumer, receive) })
+			c.loops.Go(func() { c.pull(consumer, c.deliveryRate(s, reader), receive) })
 		}
 		return err
 	}
@@ -118,15 +135,27 @@ var transientPullErrors = []error{
 	jetstream.ErrConsumerLeadershipChanged, jetstream.ErrServerShutdown, nats.ErrNoResponders,
 }
 
-// pull fetches batches until Stop. While the consumer has no leader it receives nothing.
-func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageHandler) {
+// pull fetches batches until Stop. While the consumer has no leader it receives nothing. With a rate in messages per second,
+// it keeps to a fixed schedule, and so makes up for such a pause.
+func (c *Consumers) pull(consumer jetstream.Consumer, rate float64, receive jetstream.MessageHandler) {
+	const pacedBatchesPerSecond = 10
 	maxBatch := cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.PullBatch)
 	size := min(c.PullBatch, maxBatch)
+	if rate > 0 {
+		size = min(size, 1+int(rate/pacedBatchesPerSecond))
+		select {
+		case <-c.pacing:
+		case <-c.reading.Done():
+		}
+	}
+	start := time.Now()
+	received := 0
 	for c.reading.Err() == nil {
 		batch, err := consumer.Fetch(size, jetstream.FetchMaxWait(time.Second))
 		if err == nil {
 			for m := range batch.Messages() {
 				receive(m)
+				received++
 			}
 			err = batch.Error()
 			if err != nil && c.Rejected != nil && !slices.Contains(transientPullErrors, err) {
@@ -135,6 +164,12 @@ func (c *Consumers) pull(consumer jetstream.Consumer, receive jetstream.MessageH
 		}
 		if err != nil {
 			pause(c.reading)
+		}
+		if rate > 0 {
+			select {
+			case <-time.After(units.FromSeconds(float64(received)/rate) - time.Since(start)):
+			case <-c.reading.Done():
+			}
 		}
 	}
 }

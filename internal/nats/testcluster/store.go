@@ -32,6 +32,12 @@ func StreamDir(store, stream string) string {
 	return filepath.Join(store, upstream.JetStreamDir, Account, upstream.StreamsDir, stream)
 }
 
+// RaftGroupsDir returns the directory that has one for each Raft group, in the store directory of a server.
+func RaftGroupsDir(store string) string {
+	const systemAccount = "SYSTEM" // as in the server's configuration
+	return filepath.Join(store, upstream.JetStreamDir, systemAccount, upstream.RaftGroupsDir)
+}
+
 // Wipe empties the store of a killed server.
 func (n *Node) Wipe() error {
 	entries, err := fs.ReadDir(n.store.FS(), ".")

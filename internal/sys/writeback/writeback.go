@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -241,4 +242,22 @@ func withFile(path string, fn func(*os.File) error) error {
 	}
 	defer f.Close()
 	return fn(f)
+}
+
+// StoresIn returns a Store for each directory in dir, or none if they cannot be listed.
+func StoresIn(dir string) (stores []*Store) {
+	entries, _ := os.ReadDir(dir) // as in Blocks
+	for _, entry := range entries {
+		stores = append(stores, &Store{Dir: filepath.Join(dir, entry.Name())})
+	}
+	return stores
+}
+
+// SpreadAges gives the newest block of each store a random age, so that they are not all written back at once. On a server that
+// has run for long, the ages are independent, because each starts again with a new block, a snapshot or a periodic sync.
+func SpreadAges(stores []*Store) {
+	for _, s := range stores {
+		s.DirtyBytes = 1
+		s.DirtyFor = rand.N(dirtyExpiry)
+	}
 }
