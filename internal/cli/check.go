@@ -97,7 +97,7 @@ func (f *checkFlags) addStepFlags(cmd *cobra.Command) {
 	command.AddFlag(cmd, &f.maxFootprint, "max-footprint", command.StorageSize,
 		"on a cluster, store at most `SIZE` on each server\n (default "+running.DefaultFootprint.String()+"). "+
 			"Each server needs four times that much unreserved JetStream storage")
-	markRare(cmd, "probe", "skip", "allow-live", "precondition", "rehearse", "skip-if-exists")
+	markRare(cmd, "probe", "skip", "allow-live", "precondition", "skip-if-exists")
 }
 
 // addGateFlags adds --fail-fast and the flags that compare the check with its history.

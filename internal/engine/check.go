@@ -54,6 +54,10 @@ const MaxConcurrency = 1024
 
 func (r Request) concurrency() int { return max(1, r.Concurrency) }
 
+func (r Request) duration() time.Duration {
+	return cmp.Or(r.Duration, time.Duration(r.Profile.Duration))
+}
+
 // slowVolumeTime is how much longer than its duration a check may take. On a slow volume, rounds need
 // longer for their setup and cleanup.
 const slowVolumeTime = 4 * time.Minute
@@ -118,7 +122,7 @@ func Prepare(req Request) (*Prepared, error) {
 	if err := c.addThresholds(req); err != nil {
 		return nil, cmderr.AsUsage(err)
 	}
-	duration := cmp.Or(req.Duration, time.Duration(p.Duration))
+	duration := req.duration()
 	c.Run.Profile.Duration = units.Duration(duration)
 	c.Runner.Soak = p.Soak
 	if slices.ContainsFunc(c.Steps, func(s runner.ProbeStep) bool { return s.Final }) {

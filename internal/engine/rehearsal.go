@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"storebench/internal/engine/runner"
+	"storebench/internal/probes"
 	"storebench/internal/probes/rehearsal"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
@@ -32,18 +33,17 @@ const RehearsalStep = "rehearsal"
 
 // checkAndRehearse implements Check for a request with a Rehearsal.
 func checkAndRehearse(ctx context.Context, req Request) (*results.Check, error) {
-	prepared, err := Prepare(req)
-	if err != nil {
+	if !req.Host.Qualifies() {
+		return nil, cmderr.Usagef("--rehearse needs Linux")
+	}
+	if _, err := Prepare(req); err != nil {
 		return nil, err
 	}
 	probe, err := newRehearsalProbe(req)
 	if err != nil {
 		return nil, err
 	}
-	checkTime := time.Duration(prepared.Run.Profile.Duration)
-	steadyTime := min(checkTime/2, 5*time.Minute)
-	// A short check has a short copy, which lifts no warning.
-	probe.CopyTime = min(evaluate.LevelTime*5/4, checkTime)
+	checkTime, steadyTime := req.duration(), req.steadyTime()
 	rehearsalTime := steadyTime + probe.Time()
 
 	req.NeedsIdleHost = true
@@ -72,12 +72,28 @@ func checkAndRehearse(ctx context.Context, req Request) (*results.Check, error) 
 	return check, nil
 }
 
+// steadyTime returns the duration of the first phase of a rehearsal.
+func (r Request) steadyTime() time.Duration { return min(r.duration()/2, 5*time.Minute) }
+
+// RehearsalTimeLimit returns how long the rehearsal of a request may take on volumes like gp3, or a usage error. It touches no
+// volume.
+func RehearsalTimeLimit(req Request) (time.Duration, error) {
+	probe, err := newRehearsalProbe(req)
+	if err != nil {
+		return 0, err
+	}
+	network := &rehearsal.Network{Hosts: probe.Hosts}
+	return timeLimitOf(network, network.Time()) + timeLimitOf(probe, req.steadyTime()), nil
+}
+
+// timeLimitOf returns the time limit of a run with one round of a probe.
+func timeLimitOf(p probes.Probe, duration time.Duration) time.Duration {
+	return duration + p.Info().Overhead + slowVolumeTime
+}
+
 // newRehearsalProbe returns a rehearsal that is sized for volumes like gp3, or a usage error.
 func newRehearsalProbe(req Request) (*rehearsal.Probe, error) {
 	const usualSpeed = 125e6
-	if !req.Host.Qualifies() {
-		return nil, cmderr.Usagef("--rehearse needs Linux")
-	}
 	w := req.Profile.Workload.Whole().Clone()
 	w.Server = req.Profile.Workload.Server
 	var names []string
@@ -92,7 +108,9 @@ func newRehearsalProbe(req Request) (*rehearsal.Probe, error) {
 	}
 	return &rehearsal.Probe{
 		Hosts:    rehearsal.Hosts{Names: names, Port: cmp.Or(req.Rehearsal.Port, rehearsal.DefaultPort)},
-		Workload: w, MaxCatchup: req.Rehearsal.MaxCatchup, CopySpeed: usualSpeed, FillSpeed: usualSpeed, Space: math.MaxInt64,
+		Workload: w, MaxCatchup: req.Rehearsal.MaxCatchup, Space: math.MaxInt64,
+		CopySpeed: usualSpeed, FillSpeed: usualSpeed, ReadSpeed: usualSpeed,
+		CopyTime: min(req.duration()*5/6, 2*time.Minute), // a short check has a short copy, which lifts no warning
 	}, nil
 }
 
@@ -110,7 +128,7 @@ func withTimeAfter(r runner.Runner, after time.Duration) runner.Runner {
 // runOnce runs one round of a step.
 func runOnce(ctx context.Context, r runner.Runner, step runner.ProbeStep) (*runner.Result, error) {
 	step.Rounds = 1
-	r.TimeLimit = step.Duration + step.Probe.Info().Overhead + slowVolumeTime
+	r.TimeLimit = timeLimitOf(step.Probe, step.Duration)
 	r.Precondition = false
 	r.Notes = nil
 	return runSteps(r, ctx, []runner.ProbeStep{step})
@@ -163,34 +181,52 @@ func throughputOf(run *results.Run, m metrics.Metric) float64 {
 	return evaluate.CapacityOf(&run.Recording, m).Value
 }
 
-// sizeRehearsal adapts a rehearsal to what the check has measured. The slowest volume serves the copy, as it may in production.
+// sizeRehearsal adapts a rehearsal to what the check has measured. The slowest volume or link serves the copy, as it may in
+// production.
 func sizeRehearsal(p *rehearsal.Probe, check *results.Check, links []measure.Link, reserve runner.Reserve) {
 	const (
 		sourceFraction = 5.0 / 6 // of the copy
 		spaceFraction  = 0.8     // leaves a margin for the error of the footprint
-		fullSpeedCPUs  = 2
 	)
-	readsOf := func(run *results.Run) float64 {
-		return cmp.Or(throughputOf(run, metrics.ReadThroughput), throughputOf(run, metrics.WriteThroughput))
+	var reads, sends []float64 // the bytes per second of each server
+	for server, run := range check.Volumes {
+		reads = append(reads, cmp.Or(throughputOf(run, metrics.ReadThroughput), throughputOf(run, metrics.WriteThroughput)))
+		sends = append(sends, min(reads[server], fastestLinkFrom(links, server)))
 	}
-	slowest := slices.MinFunc(check.Volumes, func(a, b *results.Run) int { return cmp.Compare(readsOf(a), readsOf(b)) })
-	p.Source = slices.Index(check.Volumes, slowest)
-	p.CopySpeed = readsOf(slowest) / sourceFraction
+	p.Source = slices.Index(sends, slices.Min(sends))
+	p.CopySpeed = sends[p.Source] / sourceFraction
+	p.ReadSpeed = slices.Min(reads)
 	p.FillSpeed = math.Inf(1)
 	for _, run := range check.Volumes {
 		limits := runner.Limits(&run.Recording, reserve)
 		p.Space = min(p.Space, int64(spaceFraction*float64(limits.Volume)))
 		p.FillSpeed = min(p.FillSpeed, throughputOf(run, metrics.WriteThroughput))
-		if fastest := workload.Most(run.Workload, workload.Workload.FastestCopy); fastest > 0 {
-			p.CopySpeed = min(p.CopySpeed, fastest*min(1, limits.CPUs/fullSpeedCPUs))
-		}
+		p.CopySpeed = min(p.CopySpeed, copySpeedOn(limits.CPUs, p.Workload))
 	}
 	p.CopySpeed = min(p.CopySpeed, p.FillSpeed)
+}
+
+// copySpeedOn returns the bytes per second to plan for, if a server has some CPUs. A copy that ends too soon lifts no warning, so
+// that is the most that any server can copy. If it has few CPUs, they are the limit, and such a copy would take many minutes.
+func copySpeedOn(cpus float64, w workload.Workload) float64 {
+	const usualCPUs = 2
+	speed := w.FastestCopy()
+	if cpus < usualCPUs {
+		speed = w.UsualCopy() * cpus / usualCPUs
+	}
+	return cmp.Or(speed, math.Inf(1))
+}
+
+// fastestLinkFrom returns the bytes per second that a server can send, which is infinite if it needs no network. The slow link
+// of another host does not lower that.
+func fastestLinkFrom(links []measure.Link, server int) float64 {
+	var fastest float64
 	for _, link := range links {
-		if !link.Loopback && link.From == p.Source {
-			p.CopySpeed = min(p.CopySpeed, link.Throughput/sourceFraction)
+		if link.From == server && !link.Loopback {
+			fastest = max(fastest, link.Throughput)
 		}
 	}
+	return cmp.Or(fastest, math.Inf(1))
 }
 
 // rehearse runs the real servers, and adds their incidents and their time to the check.

@@ -8,15 +8,14 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"storebench/internal/engine"
-	"storebench/internal/engine/runner"
 	"storebench/internal/k8s/manifest"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results/capacity"
 )
 
 // CheckFit returns an error if a check does not fit the claim or the memory limit of job. The error
-// states the required sizes.
-func CheckFit(job manifest.Job, check *engine.Prepared) error {
+// states the required sizes. memory is the bytes that the pod needs.
+func CheckFit(job manifest.Job, check *engine.Prepared, memory int64) error {
 	w := check.Run.Workload
 	scratch, err := check.MinVolumeSize()
 	if err != nil {
@@ -39,7 +38,7 @@ func CheckFit(job manifest.Job, check *engine.Prepared) error {
 		errs = append(errs, fmt.Errorf("a claim of %s is too small for %s: use at least --size %s",
 			formatQuantity(job.ClaimBytes), purpose, formatQuantity(claim)))
 	}
-	if memory := runner.MemoryNeed(check.Steps); job.MemoryBytes > 0 && job.MemoryBytes < memory {
+	if job.MemoryBytes > 0 && job.MemoryBytes < memory {
 		errs = append(errs, fmt.Errorf("a memory limit of %s is too small for this check: "+
 			"set resources.limits.memory to at least %s with --overrides",
 			formatQuantity(job.MemoryBytes), formatQuantity(memory)))

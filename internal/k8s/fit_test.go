@@ -54,10 +54,10 @@ func TestCheckFitAgreesWithRequirements(t *testing.T) {
 			required := capacity.Require(check.Run.Workload, check.Run.Thresholds)
 			store := max(required.Size.Required, required.MinSize.Required)
 			size := int64(max(store, math.Ceil(scratch/(1<<30))*(1<<30)))
-			if err := CheckFit(manifest.Job{ClaimBytes: size}, check); err != nil {
+			if err := CheckFit(manifest.Job{ClaimBytes: size}, check, 0); err != nil {
 				t.Errorf("%s, %+v: %v", name, reserve, err)
 			}
-			if CheckFit(manifest.Job{ClaimBytes: size - 1<<30}, check) == nil {
+			if CheckFit(manifest.Job{ClaimBytes: size - 1<<30}, check, 0) == nil {
 				t.Errorf("%s, %+v: 1 GiB less than the required %d bytes is accepted", name, reserve, size)
 			}
 		}
@@ -79,7 +79,7 @@ func TestClaimStandsInForLargerVolume(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := CheckFit(manifest.Job{ClaimBytes: claim}, check); (err == nil) != fits {
+		if err := CheckFit(manifest.Job{ClaimBytes: claim}, check, 0); (err == nil) != fits {
 			t.Errorf("--volume-size %d: %v, want it to fit: %v", size, err, fits)
 		}
 	}

@@ -34,6 +34,7 @@ import (
 //	data/CLASS    the volume of a storage class
 //	jobs/NAME/    job.json, and the pod's log, termination message and exit code
 //	recorded/CLASS/  logs, of which each pod of the class takes the first instead of running its command
+//	server-N      the network namespace and the volume for the pod of server N, on two lines
 //	unreachable   makes the next delete time out
 //	namespaced    denies listing the storage classes, as the edit role does
 //	forbidden     denied arguments of kubectl auth can-i, one per line
@@ -92,6 +93,8 @@ func (k kubectl) do(args []string) error {
 		return k.log(pod)
 	}
 	switch {
+	case len(args) > 6 && slices.Equal(args[:6], []string{"exec", "-i", args[2], "-c", "storebench", "--"}):
+		return k.exec(args[2], args[6:])
 	case request == "get -o json storageclasses":
 		return k.classes()
 	case request == "get -o json jobs -l storebench/run":
@@ -203,6 +206,9 @@ func (k kubectl) runPod(name string) error {
 		}
 		return os.WriteFile(filepath.Join(dir, "code"), []byte("0"), 0o644)
 	}
+	if args := job.Spec.Template.Spec.Containers[0].Args; args[0] == "hold" {
+		return k.runServerPod(name, args)
+	}
 	volume := filepath.Join(k.dir, "data", classOf(job))
 	var args []string
 	for _, arg := range job.Spec.Template.Spec.Containers[0].Args {
@@ -223,6 +229,40 @@ func (k kubectl) runPod(name string) error {
 	}
 	code, err := clitest.ExitCode(cmd.Wait())
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "code"), []byte(strconv.Itoa(code)), 0o644))
+}
+
+// runServerPod runs the pod of a server in a container without privileges, in which storebench is process 1.
+func (k kubectl) runServerPod(name string, args []string) error {
+	dir := filepath.Join(k.dir, "jobs", name)
+	server, err := os.ReadFile(filepath.Join(k.dir, "server-"+name[len(name)-1:]))
+	if err != nil {
+		return err
+	}
+	program, err := exec.LookPath("storebench")
+	if err != nil {
+		return err
+	}
+	namespace, volume, _ := strings.Cut(string(server), "\n")
+	cmd := exec.Command("nsenter", append([]string{
+		"--net=/run/netns/" + namespace, "bash", repositoryRoot + "/.ci/container", "-u", strconv.Itoa(natsUID),
+		"-v", volume + ":/data", "-v", program + ":/storebench", "/storebench",
+	}, args...)...)
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	const findProcess1 = `until pgrep -x storebench -P "$(pgrep -x unshare -P "$1")" >"$2.new"; do sleep 0.05; done; mv "$2.new" "$2"`
+	findErr := exec.Command("timeout", "60", "sh", "-c", findProcess1, "sh", strconv.Itoa(cmd.Process.Pid), filepath.Join(dir, "pid")).Run()
+	code, err := clitest.ExitCode(cmd.Wait())
+	return errors.Join(findErr, err, os.WriteFile(filepath.Join(dir, "code"), []byte(strconv.Itoa(code)), 0o644))
+}
+
+// exec replaces this process with a command in the pod of a server.
+func (k kubectl) exec(pod string, command []string) error {
+	const enter = `timeout 60 sh -c 'until [ -e "$0" ]; do sleep 0.05; done' "$0" || exit
+		exec env -i /usr/bin/nsenter --target "$(cat "$0")" --mount --pid --net "$@"`
+	user := strconv.Itoa(natsUID)
+	pidFile := filepath.Join(k.dir, "jobs", strings.TrimSuffix(pod, "-x1y2z"), "pid")
+	return syscall.Exec("/bin/sh", append([]string{"sh", "-c", enter, pidFile, "--setuid", user, "--setgid", user}, command...), os.Environ())
 }
 
 // job loads the named job from the state directory.
@@ -345,7 +385,7 @@ func (k kubectl) remove(name string) error {
 		dir := filepath.Join(k.dir, "jobs", job.Name)
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "removed"), nil, 0o644))
 		if text, readErr := os.ReadFile(filepath.Join(dir, "pid")); readErr == nil && !exists(filepath.Join(dir, "code")) {
-			pid, _ := strconv.Atoi(string(text))
+			pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 			process, _ := os.FindProcess(pid)
 			_ = process.Signal(syscall.SIGTERM) // it may have exited
 		}

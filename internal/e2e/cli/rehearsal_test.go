@@ -5,196 +5,24 @@ package cli
 import (
 	"bytes"
 	"fmt"
-	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/clitest"
 	"storebench/internal/testutil/natstest"
-	"storebench/internal/text/escape"
 )
-
-// rehearsalHosts are three hosts with only sshd and sudo, and the machine of their user. Each has a network namespace, and a
-// bridge in the user's connects them, so no packet reaches the network of this machine. Host 2 is behind a slow link.
-type rehearsalHosts struct {
-	prefix string // of the namespaces
-	ssh    string
-	dirs   []string // the directory of each host, as this machine sees it
-}
-
-const (
-	userNamespace = 3
-	slowLinkRate  = 10e6 // bytes per second
-	slowLinkDelay = 5 * time.Millisecond
-)
-
-func (h rehearsalHosts) namespace(i int) string { return fmt.Sprint(h.prefix, i) }
-func (h rehearsalHosts) address(i int) string   { return fmt.Sprint("198.18.0.", 10+i) }
-
-// in returns a command that runs a script in a namespace.
-func (h rehearsalHosts) in(i int, script string, args ...string) *exec.Cmd {
-	return exec.Command("nsenter", append([]string{"--net=/run/netns/" + h.namespace(i), "sh", "-ec", script, "sh"}, args...)...)
-}
-
-func mustRun(t *testing.T, cmd *exec.Cmd) string {
-	t.Helper()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
-	}
-	return string(out)
-}
-
-// startDaemon starts cmd, and kills it with its children when the test ends.
-func startDaemon(t *testing.T, cmd *exec.Cmd) (stop func()) {
-	t.Helper()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	must(t, cmd.Start())
-	stop = func() {
-		if cmd.ProcessState == nil {
-			_, _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL), cmd.Wait()
-		}
-	}
-	t.Cleanup(stop)
-	return stop
-}
-
-func startRehearsalHosts(t *testing.T) rehearsalHosts {
-	t.Helper()
-	store := clitest.NewVolume(t)
-	must(t, os.Chmod(store, 0o755))
-	h := rehearsalHosts{prefix: fmt.Sprintf("sbr%d-", os.Getpid()), dirs: subdirs(t, store, "0", "1", "2")}
-	for i := range userNamespace + 1 {
-		mustRun(t, exec.Command("ip", "netns", "add", h.namespace(i)))
-		t.Cleanup(func() { mustRun(t, exec.Command("ip", "netns", "del", h.namespace(i))) })
-		mustRun(t, h.in(i, "ip link set lo up"))
-	}
-	mustRun(t, h.in(userNamespace, `ip link add lan up type bridge; ip address add $1/24 dev lan`, h.address(userNamespace)))
-
-	files := t.TempDir()
-	must(t, os.Chmod(files, 0o755))
-	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(files, name), []byte(text), 0o444)) }
-	for name, text := range hostFiles {
-		write(name, text)
-	}
-	write("bashrc", "")
-	key := filepath.Join(files, "key")
-	mustRun(t, exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key))
-	must(t, os.Chmod(key+".pub", 0o444))
-	write("sshd_config", "HostKey /srv/key\nAuthorizedKeysFile /srv/key.pub\nStrictModes no\nPidFile none\nPasswordAuthentication no\n")
-	sshd, err := exec.LookPath("sshd")
-	must(t, err)
-	var sshConfig string
-	for i, dir := range h.dirs {
-		must(t, os.Chown(dir, natsUID, natsUID))
-		mustRun(t, h.in(userNamespace, `ip link add host$1 up master lan type veth peer name eth0 netns $2`, strconv.Itoa(i), h.namespace(i)))
-		// Every host has the address of Docker's bridge too, which leads nowhere.
-		mustRun(t, h.in(i, `ip address add $1/24 dev eth0; ip link set eth0 up; ip address add 172.17.0.1/16 dev eth0`, h.address(i)))
-		script := hostSetup + "exec " + sshd + " -D -f /srv/sshd_config -o ListenAddress=" + h.address(i)
-		startDaemon(t, h.in(i, `exec unshare --mount sh -c "$@"`, script, "sh", files, dir))
-		clitest.WaitFor(t, "sshd", waitTimeout, func() bool { return len(h.listeners(t, i)) > 0 })
-		sshConfig += fmt.Sprintf("Host nats-%d\nHostName %s\n", i, h.address(i))
-	}
-	write("ssh_config", sshConfig+"Host *\nUser ops\nIdentityFile "+key+"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n")
-	h.ssh = "ssh -F " + escape.ShellJoin(filepath.Join(files, "ssh_config"))
-	return h
-}
-
-// slowDownLink limits and delays the link of host 2 until the test ends. Not every kernel has netem, so VDE adds the delay.
-// The link to the user stays fast, because it carries copies of storebench.
-func (h rehearsalHosts) slowDownLink(t *testing.T) {
-	t.Helper()
-	mustRun(t, h.in(userNamespace, `ip tuntap add near mode tap; ip tuntap add far mode tap; ip link add slow up type bridge
-		ip link set host2 master slow; ip link set near up master slow; ip link set far up master lan
-		ip link add name direct up master slow type veth peer name user; ip address add $1/32 dev user; ip link set user up
-		ip route add $2/32 dev user src $1; sysctl -q net.ipv4.conf.all.arp_ignore=1
-		for tap in near far; do tc qdisc add dev $tap root tbf rate ${3}bps burst 32kb latency 20ms; done`,
-		h.address(userNamespace+1), h.address(2), fmt.Sprint(int(slowLinkRate))))
-	t.Cleanup(func() { mustRun(t, h.in(userNamespace, `ip link set host2 master lan; ip link del direct`)) })
-	socket, err := os.MkdirTemp("", "vde") // the path of t.TempDir is too long for a socket
-	must(t, err)
-	t.Cleanup(func() { must(t, os.RemoveAll(socket)) })
-	startDaemon(t, h.in(userNamespace, `sleep infinity | vde_switch --hub --tap near --sock "$1"`, socket))
-	clitest.WaitFor(t, "vde_switch", waitTimeout, func() bool {
-		_, err := os.Stat(filepath.Join(socket, "ctl"))
-		return err == nil
-	})
-	// wirefilter counts whole milliseconds, so it may release a packet up to one of them early.
-	delay := fmt.Sprint(slowLinkDelay.Milliseconds() + 1)
-	startDaemon(t, h.in(userNamespace, `sleep infinity | wirefilter -v "$1:tap://far" -d $2`, socket, delay))
-}
-
-// listeners returns the addresses on which a host listens beyond loopback.
-func (h rehearsalHosts) listeners(t *testing.T, host int) (addresses []string) {
-	for line := range strings.Lines(mustRun(t, h.in(host, "ss --listening --tcp --udp --numeric --no-header"))) {
-		if address := strings.Fields(line)[4]; !strings.HasPrefix(address, "127.0.0.1:") {
-			addresses = append(addresses, address)
-		}
-	}
-	slices.Sort(addresses)
-	return addresses
-}
-
-// lightLoad is small, so that a busy machine keeps up with it.
-var lightLoad = strings.Fields("--duration 4s --streams 3 --consumers 3 --rate 30 --size 32KiB --stored 75MB")
-
-// rehearse returns the command of a rehearsal on all hosts, which saves its result to path.
-func (h rehearsalHosts) rehearse(t *testing.T, path string, args ...string) *exec.Cmd {
-	words := []string{"--net=/run/netns/" + h.namespace(userNamespace), clitest.Path, "check", "--rehearse", "-o", path}
-	cmd := clitest.Command(t, "nsenter", slices.Concat(words, []string{"nats-0:/mnt", "nats-1:/mnt", "nats-2:/mnt"}, args)...)
-	cmd.Env = append(cmd.Env, "STOREBENCH_SSH="+h.ssh)
-	return cmd
-}
-
-// awaitStreams waits until the server of a rehearsal has the files of its streams on each host.
-func (h rehearsalHosts) awaitStreams(t *testing.T) {
-	t.Helper()
-	for _, dir := range h.dirs {
-		clitest.WaitFor(t, "the streams in "+dir, 2*waitTimeout, func() bool {
-			found, _ := filepath.Glob(filepath.Join(dir, "storebench-*/round-1/jetstream/*/streams/rehearsal-0/obs/*"))
-			return len(found) > 0
-		})
-	}
-}
-
-// requireNothingLeft waits until the hosts have only their sshd, and checks that nothing else remains.
-func (h rehearsalHosts) requireNothingLeft(t *testing.T) {
-	t.Helper()
-	for i, dir := range h.dirs {
-		clitest.WaitFor(t, "the processes of "+h.namespace(i), waitTimeout, func() bool {
-			return len(strings.Fields(mustRun(t, exec.Command("ip", "netns", "pids", h.namespace(i))))) == 1
-		})
-		clitest.RequireEmpty(t, dir)
-	}
-	if left := rehearsalCgroups(); left != nil {
-		t.Errorf("cgroups were left behind: %v", left)
-	}
-}
-
-// rehearsalCgroups returns the cgroups that are named like a scratch directory.
-func rehearsalCgroups() (paths []string) {
-	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, _ fs.DirEntry, _ error) error {
-		if matches, _ := filepath.Match("storebench-2*Z-*", filepath.Base(path)); matches {
-			paths = append(paths, path)
-		}
-		return nil
-	})
-	return paths
-}
 
 // TestRehearsal is not parallel: a rehearsal refuses a machine on which another test runs a nats-server.
 func TestRehearsal(t *testing.T) {
-	h := startRehearsalHosts(t)
+	store := clitest.NewVolume(t)
+	must(t, os.Chmod(store, 0o755))
+	h := startRehearsalHosts(t, subdirs(t, store, "0", "1", "2"))
 	path := filepath.Join(t.TempDir(), "run.json")
 
 	t.Run("a port that is taken or blocked", func(t *testing.T) {
@@ -222,8 +50,15 @@ func TestRehearsal(t *testing.T) {
 		requireFailure(t, o, exitTool, "a nats-server runs on this host")
 	})
 
+	t.Run("a live server with another name", func(t *testing.T) {
+		startDaemon(t, h.in(1, "exec socat TCP-LISTEN:4222,bind=$1 /dev/null", h.address(1)))
+		clitest.WaitFor(t, "socat", waitTimeout, func() bool { return len(h.listeners(t, 1)) == 2 })
+		o := clitest.Finish(t, h.rehearse(t, path, "--sudo=nats"))
+		requireFailure(t, o, exitTool, "nats-1:/mnt", "a program listens on port 4222 of this host")
+	})
+
 	t.Run("all phases, with another nats-server and a slow link", func(t *testing.T) {
-		h.slowDownLink(t)
+		h.slowDownLink(t, 2)
 		cmd := h.rehearse(t, path, append(lightLoad, "--sudo=nats", "--cipher", "aes", "--nats-server", natstest.Program(t))...)
 		var output bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &output, &output
@@ -285,6 +120,33 @@ func TestRehearsal(t *testing.T) {
 		h.requireNothingLeft(t)
 	})
 
+	t.Run("Kubernetes pods, with consumers of old messages", func(t *testing.T) {
+		cluster, saved := t.TempDir(), t.TempDir()
+		must(t, os.Mkdir(filepath.Join(cluster, "jobs"), 0o755))
+		for i, dir := range h.dirs {
+			must(t, os.WriteFile(filepath.Join(cluster, fmt.Sprint("server-", i+1)), []byte(h.namespace(i)+"\n"+dir), 0o644))
+		}
+		o := clitest.Run(t, "k8s", "check", "--kubeconfig", cluster, "--image", testImage, "--storage-class", "gp3", "--servers", "3",
+			"--rehearse", "--profile", "testdata/old-messages.yaml", "--dir", saved, "--", "--duration", "4s", "--memory-limit", "1GiB")
+		files, _ := filepath.Glob(filepath.Join(saved, "*"))
+		if len(files) != 1 {
+			t.Fatalf("the results are %v\n%s%s", files, o.Stdout, o.Stderr)
+		}
+		r := clitest.ReadResult(t, files[0]).Rehearsal
+		if r == nil || r.Verification == nil || len(r.Phases) != 4 || r.Links[0].Loopback {
+			t.Fatalf("the rehearsal did not run to its end across the network: %+v\n%s", r, o.Stdout)
+		}
+		if v := r.Verification; !slices.Equal(v.Missing, []int64{0, 0, 0}) || v.Undelivered > 0 {
+			t.Errorf("verification: %+v", v)
+		}
+		if slices.Contains(r.Gaps, measure.NoBacklog) || slices.Contains(r.Gaps, measure.NoOldReads) {
+			t.Errorf("the consumers have lost their old messages: %v", r.Gaps)
+		}
+		for _, dir := range h.dirs {
+			clitest.RequireEmpty(t, dir)
+		}
+	})
+
 	t.Run("one volume with too little memory", func(t *testing.T) {
 		o := clitest.Run(t, "check", h.dirs[0], "--rehearse", "-o", path, "--duration", "4s", "--replicas", "1",
 			"--streams", "16", "--consumers", "0", "--rate", "32", "--size", "128KiB", "--stored", "400MB", "--memory-limit", "32MiB")
@@ -294,5 +156,25 @@ func TestRehearsal(t *testing.T) {
 			t.Errorf("the finding is %s for %q\n%s", f.Outcome, f.Reason, o.Stdout)
 		}
 		h.requireNothingLeft(t)
+	})
+
+	// This comes last, because the sshd of that host keeps its session.
+	t.Run("a lost host", func(t *testing.T) {
+		cmd := h.rehearse(t, path, append(lightLoad, "--sudo=nats")...)
+		var output bytes.Buffer
+		cmd.Stdout, cmd.Stderr = &output, &output
+		must(t, cmd.Start())
+		h.awaitStreams(t)
+		mustRun(t, h.in(userNamespace, "ip link set host1 down"))
+		defer mustRun(t, h.in(userNamespace, "ip link set host1 up"))
+		if code, _ := clitest.ExitCode(cmd.Wait()); code != exitInconclusive || !strings.Contains(output.String(), "nats-1:/mnt") {
+			t.Errorf("exit code %d, want %d and the name of the host\n%s", code, exitInconclusive, &output)
+		}
+		// The host is still cut off, so it must have stopped on its own.
+		clitest.WaitFor(t, "the end of its server", waitTimeout, func() bool { return len(h.listeners(t, 1)) == 1 })
+		clitest.WaitFor(t, "the removal of its files", waitTimeout, func() bool {
+			entries, err := os.ReadDir(h.dirs[1])
+			return err == nil && len(entries) == 0
+		})
 	})
 }

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats.go"
+
+	"storebench/internal/sys/linux"
 	"storebench/internal/sys/volume"
 )
 
@@ -46,6 +49,11 @@ func (r *session) checkIdleHost() error {
 	if pids := volume.ServerProcesses(); len(pids) > 0 {
 		return fmt.Errorf("a nats-server runs on this host (process %d), and a rehearsal would take its memory, CPUs and "+
 			"network: stop that server, or check without --rehearse", pids[0])
+	}
+	// The program of a server may have any name, and /proc may hide it.
+	if linux.Host.HasListener(nats.DefaultPort) {
+		return fmt.Errorf("a program listens on port %d of this host, as a nats-server does, and a rehearsal would take its "+
+			"memory, CPUs and network: stop that program, or check without --rehearse", nats.DefaultPort)
 	}
 	return nil
 }

@@ -38,7 +38,8 @@ type CheckFlags struct {
 	kubeconfig string
 	wait       time.Duration
 	parallel   int
-	serverFlag int    // --servers before "--"; 0 if it was not given
+	serverFlag int // --servers before "--"; 0 if it was not given
+	rehearse   bool
 	dir        string // for the result files
 	history    command.HistoryFlags
 	out        command.Outputs
@@ -58,7 +59,7 @@ each --node or --zone) a job runs storebench check on a new volume. Without
 With --servers N, or a profile that has servers, each class gets N jobs, on
 different nodes where there are enough. Their claims are checked together through
 kubectl exec, which shows whether they share a limit. --node then lists the nodes
-that they may use.
+that they may use. --rehearse then runs a real server in each pod.
 
 The pod meets the restricted Pod Security level. It requests 1 CPU, may use 2,
 and has the memory that the check needs, at least 1Gi. --overrides changes any
@@ -81,6 +82,7 @@ Guide: docs/ci.md#kubernetes-storage-classes`,
   storebench k8s check --storage-class gp3,premium --size 20Gi --image registry.example.com/storebench:1.0
   storebench k8s check --storage-class all --fail-on warn -o classes.xml -o classes.json
   storebench k8s check --storage-class ceph-block --servers 3
+  storebench k8s check --storage-class gp3 --servers 3 --rehearse -- --memory-limit 8GiB
   storebench k8s check --storage-class gp3,premium --history history
   storebench k8s check --storage-class gp3,local --node worker-1,worker-2 --parallel 2
   storebench k8s check --storage-class gp3 --overrides '{spec: {tolerations: [{operator: Exists}]}}'
@@ -104,6 +106,7 @@ func (f *CheckFlags) AddTo(cmd *cobra.Command) {
 		"maximum `TIME` that a pod may wait for a node, its volume and the image")
 	command.AddFlag(cmd, &f.serverFlag, "servers", command.WholeNumber(1, workload.MaxServers),
 		"check `N` claims of each class together, one for each server of the cluster")
+	flags.BoolVar(&f.rehearse, "rehearse", false, "then kill and replace real servers in the pods: docs/rehearsal.md")
 	command.AddFlagWithDefault(cmd, &f.parallel, "parallel", 1, command.AnyWholeNumber,
 		"run up to `N` checks at once, one per --node; volumes on a shared backend slow each other down")
 	flags.StringVar(&f.dir, "dir", "", "save the result files in `DIR` (default: under ~/.local/state/storebench/runs)")
@@ -137,7 +140,7 @@ func (f *CheckFlags) run(cmd *cobra.Command, args []string) error {
 func (f *CheckFlags) listClasses(cmd *cobra.Command) error {
 	checkOnlyFlags := []string{
 		"storage-class", "node", "zone", "image", "profile", "overrides", "fail-on", "history", "fail-on-regression",
-		"servers",
+		"servers", "rehearse",
 	}
 	hasCheckFlags := slices.ContainsFunc(checkOnlyFlags, cmd.Flags().Changed) || len(f.Args) > 0
 	if hasCheckFlags || f.out.WritesFormat("junit") {
@@ -232,7 +235,10 @@ func (f *CheckFlags) PrepareJobOptions(cmd *cobra.Command) error {
 	if f.serverFlag > 0 { // it comes first, so that a different number after "--" shows
 		f.Args = append([]string{"--servers", strconv.Itoa(f.serverFlag)}, f.Args...)
 	}
-	if err := f.ParseCheckArgs(cmd); err != nil {
+	if f.rehearse {
+		f.Args = append(f.Args, "--rehearse")
+	}
+	if err := f.ParseCheckArgs(cmd, "rehearse"); err != nil {
 		return err
 	}
 	f.Deadline = f.wait + f.CheckTime

@@ -256,6 +256,9 @@ func (f *JobFlags) ParseCheckArgs(parent *cobra.Command, alsoAccepted ...string)
 	}
 	f.Memory = runner.MemoryNeed(f.check.Steps)
 	f.CheckTime = f.check.Runner.TimeLimit + JobStartupMargin
+	if req.Rehearsal != nil {
+		return f.allowForRehearsal(req)
+	}
 	return nil
 }
 
@@ -330,7 +333,7 @@ func (f *JobFlags) Jobs() ([]manifest.Job, error) {
 	if err != nil {
 		return nil, cmderr.AsUsage(err)
 	}
-	if err := k8s.CheckFit(jobs[0], f.check); err != nil { // all jobs have the same resources
+	if err := k8s.CheckFit(jobs[0], f.check, f.Memory); err != nil { // all jobs have the same resources
 		return nil, cmderr.AsUsage(err)
 	}
 	return jobs, nil

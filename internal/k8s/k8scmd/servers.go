@@ -38,6 +38,27 @@ func (f *CheckFlags) prepareServers() error {
 	return nil
 }
 
+// clientMemory is the bytes that the pod of a rehearsal has beside those of its server, for storebench and its clients.
+const clientMemory = 512 << 20
+
+// allowForRehearsal gives the pods the memory and the time for real servers.
+func (f *JobFlags) allowForRehearsal(req engine.Request) error {
+	req.Volumes = make([]runner.Location, max(1, f.servers()))
+	timeLimit, err := engine.RehearsalTimeLimit(req)
+	if err != nil {
+		return cmderr.Usagef("%w: add --servers %d", err, req.Profile.Workload.ServerCount())
+	}
+	// With a limit that we had chosen, a server could be killed although the user's would not be.
+	server := req.Profile.Workload.Server
+	if !server.HasMemoryLimit() {
+		return cmderr.Usagef("--rehearse needs the memory of your servers, which its pods must have too: " +
+			"pass it after --, as in --memory-limit 8GiB")
+	}
+	f.Memory = max(f.Memory, int64(server.Memory)+clientMemory)
+	f.CheckTime += timeLimit
+	return nil
+}
+
 // checkTogether runs storebench check with the given flags on the volumes of several pods.
 func (f *CheckFlags) checkTogether(ctx context.Context, args []string, volumes []runner.Location) (*results.Check, error) {
 	check := f.NewCheck()

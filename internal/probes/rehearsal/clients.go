@@ -22,8 +22,6 @@ import (
 )
 
 const (
-	// maxInFlight limits the requests of a stream group that wait for an answer.
-	maxInFlight = 16384
 	// setupConcurrency is the number of streams that are created or changed at a time.
 	setupConcurrency = 16
 	pullBatch        = 256
@@ -108,7 +106,7 @@ func (c *clients) publishLast(ctx context.Context) error {
 	})
 }
 
-// prepare moves the leaders into place, and starts the consumers at the ends of their streams.
+// prepare moves the leaders into place, and creates the consumers.
 func (c *clients) prepare(ctx context.Context, cluster string) error {
 	c.getters = make([]*jsload.Getter, len(c.plan.streams))
 	err := c.eachStream(ctx, func(ctx context.Context, s *stream) (err error) {
@@ -131,11 +129,11 @@ func (c *clients) prepare(ctx context.Context, cluster string) error {
 	}
 	c.consumers.Clients = []jetstream.JetStream{js}
 	c.consumers.PullBatch = pullBatch
-	c.consumers.From = func(s *jsload.Stream, _ jsload.Consumer) uint64 {
-		if isQueue(s.Group) {
-			return 0
-		}
-		return uint64(c.plan.streams[s.Index].last + 1)
+	c.consumers.From = func(s *jsload.Stream, consumer jsload.Consumer) uint64 {
+		return c.plan.streams[s.Index].startOf(consumer)
+	}
+	c.consumers.Pace = func(s *jsload.Stream, consumer jsload.Consumer) float64 {
+		return c.plan.streams[s.Index].paceOf(s.Group.Consumers[consumer.Audience])
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsload.CreateTimeout(c.plan.Workload.ConsumerCount())+setupTimeout)
 	defer cancel()
@@ -144,31 +142,17 @@ func (c *clients) prepare(ctx context.Context, cluster string) error {
 
 // startLoad publishes and gets at the rates of the workload, until stopLoad is called or ctx is done.
 func (c *clients) startLoad(ctx context.Context, meter *activity.Meter) {
+	c.consumers.StartPacing()
 	c.publisher = jsload.NewPublisher(c.plan.Layout, c.js)
 	for i, g := range c.plan.Workload.Streams {
 		counter := meter.Counter(activity.Messages, g.BatchSize())
 		context.AfterFunc(ctx, counter.Start())
-		go openLoop(ctx, g.PublishRate(), func(n int64, due time.Time) { c.publish(i, n, due, counter) })
+		go load.Forever(ctx, g.PublishRate(), jsload.PublishTimeout, func(n int64, due time.Time) { c.publish(i, n, due, counter) })
 		first, _ := c.plan.Locate(i, 0)
-		go openLoop(ctx, g.GetRate, func(n int64, _ time.Time) {
+		go load.Forever(ctx, g.GetRate, jsload.PublishTimeout, func(n int64, _ time.Time) {
 			_ = c.getters[first.Index+int(n%int64(g.Count))].Get() // gets are a load, and no promise is about them
 		})
 	}
-}
-
-// openLoop calls send rate times per second until ctx is done, even if every call times out.
-func openLoop(ctx context.Context, rate float64, send func(n int64, due time.Time)) {
-	const forever = 24 * time.Hour
-	if rate == 0 {
-		return
-	}
-	workers := min(maxInFlight, 1+math.Ceil(rate*jsload.PublishTimeout.Seconds()))
-	config := load.Config{Workers: int(workers), Pacer: load.Open{Rate: rate}, Duration: forever, CountOnly: true}
-	// The only error is that ctx has ended.
-	_, _ = load.RunRequests(ctx, config, func(n int64, due time.Time) error {
-		send(n, due)
-		return nil // a worker would stop after repeated errors
-	})
 }
 
 // publish sends publish n of a group, and records its latency from the time at which it was due.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -29,6 +30,7 @@ const (
 
 // fill writes the streams of this host. Their newest messages have the time now.
 func (h *host) fill(ctx context.Context, now time.Time) error {
+	defer debug.FreeOSMemory() // the server may need it
 	return blocking.ForEach(ctx, len(h.streams), fillConcurrency, func(i int) error { return h.fillStream(ctx, h.streams[i], now) })
 }
 

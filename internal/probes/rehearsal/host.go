@@ -44,6 +44,8 @@ type host struct {
 	// cgroup is nil unless it enforces a memory limit.
 	cgroup         *linux.Cgroup
 	oomKillsBefore int64
+	// exceededLimit is set once watch has killed the server for its memory, as a cgroup would have.
+	exceededLimit atomic.Bool
 	// receives is set while the server copies its streams from the others.
 	receives atomic.Bool
 
@@ -76,7 +78,7 @@ func startHost(ctx context.Context, env *probes.Env, p *Probe, pl *plan, m *mesh
 		return nil, err
 	}
 	if settings.HasMemoryLimit() {
-		// Without a cgroup, the peak is compared with the limit.
+		// Without a cgroup, watch compares the peak with the limit.
 		if cgroup, err := linux.Host.NewMemoryGroup(env.Scratch, int64(settings.Memory)); err == nil {
 			h.cgroup = &cgroup
 		}
@@ -140,12 +142,13 @@ func (h *host) oomKills() int64 {
 	return kills
 }
 
-// check reports whether the kernel has killed the server for its memory. It returns an error if anything else has ended the
+// check reports whether the server was killed for its memory. It returns an error if anything else has ended the
 // server, or the eviction of its blocks.
 func (h *host) check() (outOfMemory bool, _ error) {
 	err := h.node.Err()
 	exit, exited := errors.AsType[*testcluster.ExitError](err)
-	if exited && strings.Contains(exit.State, "signal: killed") && h.oomKills() > h.oomKillsBefore {
+	killedByKernel := exited && strings.Contains(exit.State, "signal: killed") && h.oomKills() > h.oomKillsBefore
+	if killedByKernel || h.exceededLimit.Load() {
 		return true, nil
 	}
 	h.mu.Lock()
@@ -172,6 +175,12 @@ func (h *host) evictOldBlocks() error {
 	return nil
 }
 
+// hasCopied reports whether the server is being replaced, and has received a whole block.
+func (h *host) hasCopied() bool {
+	hasFullBlock := func(s *stream) bool { return len(writeback.Blocks(h.dirOf(s))) > 1 }
+	return h.receives.Load() && slices.ContainsFunc(h.streams, hasFullBlock)
+}
+
 // keepCold makes the small store behave like a large one, until ctx is done.
 func (h *host) keepCold(ctx context.Context) {
 	var stores []*writeback.Store
@@ -183,7 +192,9 @@ func (h *host) keepCold(ctx context.Context) {
 		defer h.mu.Unlock()
 		h.coolingErr = cmp.Or(h.coolingErr, err)
 	}
-	go func() { fail(writeback.Run(ctx, stores)) }()
+	withLogs := slices.Concat(stores, writeback.StoresIn(testcluster.RaftGroupsDir(h.env.Dir)))
+	writeback.SpreadAges(withLogs)
+	go func() { fail(writeback.Run(ctx, withLogs)) }()
 	for blocking.Sleep(ctx, pollInterval) == nil {
 		for _, store := range stores {
 			switch {
@@ -198,7 +209,8 @@ func (h *host) keepCold(ctx context.Context) {
 	}
 }
 
-// watch adds a measure.HostSecond for each second, until ctx is done.
+// watch adds a measure.HostSecond for each second, until ctx is done. If no cgroup holds the server to its memory limit, watch
+// kills it there. It could otherwise take all memory of its host or pod, which would end the rehearsal without a result.
 func (h *host) watch(ctx context.Context) {
 	const memorySamples = 10 // per second
 	sampler := h.env.StartSampler()
@@ -208,7 +220,8 @@ func (h *host) watch(ctx context.Context) {
 	for n := 1; blocking.Sleep(ctx, time.Until(start.Add(time.Duration(n)*time.Second/memorySamples))) == nil; n++ {
 		memory := h.node.Memory()
 		peak = max(peak, memory.Resident-memory.Files)
-		if n%memorySamples > 0 {
+		exceeds := h.cgroup == nil && h.settings.HasMemoryLimit() && peak > int64(h.settings.Memory)
+		if n%memorySamples > 0 && !exceeds {
 			continue
 		}
 		stats, took := sampler.Lap()
@@ -230,6 +243,11 @@ func (h *host) watch(ctx context.Context) {
 		h.mu.Lock()
 		h.seconds = append(h.seconds, second.Rounded())
 		h.mu.Unlock()
+		if exceeds {
+			h.exceededLimit.Store(true)
+			_ = h.kill(ctx) // close reports a server that does not exit
+			return
+		}
 	}
 }
 

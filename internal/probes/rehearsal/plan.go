@@ -41,9 +41,9 @@ type stream struct {
 	*jsload.Stream
 	holders []int // the servers of its replicas, in ascending order
 	leader  int   // at the start
-	// blockSize and full are in bytes. full is the real size, which is infinite if it is unknown.
-	blockSize int64
-	full      float64
+	// These are in bytes. full is the real size, which is infinite if it is unknown, and least is the result of leastBytes.
+	blockSize   int64
+	full, least float64
 	// The stream starts with the messages after the first skipped ones, up to the sequence last.
 	skipped, last int64
 }
@@ -57,7 +57,9 @@ func newPlan(p *Probe) *plan {
 	}
 	pl.replaces = slices.ContainsFunc(p.Workload.Streams, survivesLoss)
 	for _, s := range pl.Streams {
-		pl.streams = append(pl.streams, &stream{Stream: s, blockSize: p.Workload.Server.BlockSize(s.Group), full: fullBytes(s.Group)})
+		planned := &stream{Stream: s, blockSize: p.Workload.Server.BlockSize(s.Group), full: fullBytes(s.Group)}
+		planned.least = planned.leastBytes()
+		pl.streams = append(pl.streams, planned)
 	}
 	pl.place()
 	pl.size(p.CopySpeed*p.CopyTime.Seconds(), float64(p.Space))
@@ -75,7 +77,7 @@ func isQueue(g workload.StreamGroup) bool {
 func fullBytes(g workload.StreamGroup) float64 {
 	size, known := g.FullSize()
 	switch {
-	case isQueue(g), !known && g.Rate == 0:
+	case isQueue(g) && g.ConsumerCount() == 0, !known && g.Rate == 0:
 		return 0
 	case !known:
 		return math.Inf(1)
@@ -139,14 +141,18 @@ func (pl *plan) on(server int) []*stream {
 	return slices.DeleteFunc(slices.Clone(pl.streams), func(s *stream) bool { return !s.isOn(server) })
 }
 
+// targetBytes returns the size with which the streams of the target start.
+func (pl *plan) targetBytes() (bytes float64) {
+	for _, s := range pl.on(pl.target) {
+		bytes += s.bytes()
+	}
+	return bytes
+}
+
 // size fills the streams, so that each server holds about the wanted bytes, and needs at most the given space. The large
 // streams all get the same size, which keeps as many of them in the copy for as long as in production.
 func (pl *plan) size(wanted, space float64) {
-	// A stream needs cold blocks, and must not turn over before its blocks have left the page cache.
-	withLeast := func(s *stream, bytes float64) float64 {
-		least := leastBlocks*float64(s.blockSize) + s.Group.KeptBytes(workload.ColdAge)/float64(s.Group.Count)
-		return min(s.full, max(bytes, least))
-	}
+	withLeast := func(s *stream, bytes float64) float64 { return min(s.full, max(bytes, s.least)) }
 	largest := pl.largestWithin(wanted, withLeast)
 	bytesOf := func(s *stream, limit float64) float64 { return min(limit, withLeast(s, largest)) }
 	limit := pl.largestWithin(space, func(s *stream, limit float64) float64 { return s.footprint(bytesOf(s, limit)) })
@@ -239,8 +245,8 @@ func (pl *plan) describe(r *measure.Rehearsal) {
 		r.FullBytes = int64(full)
 	}
 	addGap := func(gap measure.Gap, applies bool) {
-		if applies && !slices.Contains(r.Gaps, gap) {
-			r.Gaps = append(r.Gaps, gap)
+		if applies {
+			r.AddGaps(gap)
 		}
 	}
 	busiest := workload.Most(pl.Workload.At(workload.Scenario{}), func(server workload.Workload) int {
@@ -251,11 +257,7 @@ func (pl *plan) describe(r *measure.Rehearsal) {
 	for _, s := range pl.streams {
 		isReduced := s.bytes() < s.full
 		r.Reduced = r.Reduced || isReduced
-		addGap(measure.SmallStreams, isReduced && (s.bytes() < leastBlocks*float64(s.blockSize) || s.messages() < int64(s.Keys)))
-		size, _ := s.Group.FullSize()
-		addGap(measure.NoBacklog, isQueue(s.Group) && size > 0)
-		for _, c := range s.Group.Consumers {
-			addGap(measure.NoOldReads, s.Group.OldMessageRate(c) > 0)
-		}
+		lacksColdBlocks := s.bytes() < leastBlocks*float64(s.blockSize)+s.rangesOf(s.Group.Consumers)
+		addGap(measure.SmallStreams, isReduced && (lacksColdBlocks || s.messages() < int64(s.Keys)))
 	}
 }

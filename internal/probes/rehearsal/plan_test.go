@@ -82,15 +82,6 @@ func TestSize(t *testing.T) {
 	}
 }
 
-func TestBacklogIsAGap(t *testing.T) {
-	queue := fullStreams(2, 1e9)
-	queue.Config.Retention = workload.RetentionWorkQueue
-	queue.FirstConsumers().Count = 2
-	if gaps := described(probeFor(queue)).Gaps; !slices.Contains(gaps, measure.NoBacklog) {
-		t.Errorf("the gaps are %v", gaps)
-	}
-}
-
 func TestStreamsReachTheirNextBlocksAtDifferentTimes(t *testing.T) {
 	pl := newPlan(probeFor(fullStreams(10, 1e9)))
 	var untilNext []int64

@@ -32,10 +32,10 @@ type Probe struct {
 	// Source is the index of the server that leads most streams, and so reads most of the copy.
 	Source int
 	// Large streams are made smaller, until a copy at CopySpeed takes CopyTime and a server needs at most Space bytes.
-	// CopySpeed and FillSpeed are in bytes per second.
-	CopySpeed, FillSpeed float64
-	CopyTime             time.Duration
-	Space                int64
+	CopyTime time.Duration
+	Space    int64
+	// These are in bytes per second. FillSpeed and ReadSpeed serve only to estimate the time.
+	CopySpeed, FillSpeed, ReadSpeed float64
 }
 
 const (
@@ -56,7 +56,6 @@ const (
 const (
 	setupTime    = 20 * time.Second
 	failoverTime = 12 * time.Second
-	restartTime  = 10 * time.Second
 	rejoinTime   = 8 * time.Second
 )
 
@@ -86,19 +85,20 @@ func (p *Probe) fillTime(pl *plan) time.Duration {
 }
 
 func (p *Probe) copyTime(pl *plan) time.Duration {
-	var bytes float64
-	for _, s := range pl.on(pl.target) {
-		bytes += s.bytes()
-	}
-	return units.FromSeconds(bytes / p.CopySpeed)
+	return units.FromSeconds(pl.targetBytes() / p.CopySpeed)
+}
+
+// restartTime returns the time of a start after a kill, in which a server reads all its blocks.
+func (p *Probe) restartTime(pl *plan) time.Duration {
+	return rejoinTime + units.FromSeconds(pl.targetBytes()/p.ReadSpeed)
 }
 
 // recoveryTime returns the time of the phases after the steady load.
 func (p *Probe) recoveryTime(pl *plan) time.Duration {
 	if !pl.replaces {
-		return restartTime
+		return p.restartTime(pl)
 	}
-	return failoverTime + restartTime + rejoinTime + p.copyTime(pl)
+	return failoverTime + p.restartTime(pl) + rejoinTime + p.copyTime(pl)
 }
 
 // Run implements probes.Probe. It returns no rounds, and saves a measure.Rehearsal after each phase instead.

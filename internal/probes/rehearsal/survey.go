@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/nats/monitor"
 	"storebench/internal/profiles/workload"
 )
@@ -21,8 +22,10 @@ type serverState struct {
 	Replicas map[string]replicaState // by the name of the stream
 	// LedConsumers counts the consumers that it leads, among those that survive the loss of a server.
 	LedConsumers int
-	// Undelivered is the messages that the consumers which it leads have yet to receive.
-	Undelivered int64
+	// Pending has the messages that each consumer which it leads has yet to receive, by its name.
+	Pending map[string]int64
+	// HasCopied reports that a new server has received a whole block.
+	HasCopied bool
 }
 
 // replicaState is one replica of a stream.
@@ -37,7 +40,7 @@ func (h *host) state(ctx context.Context) serverState {
 	if err != nil {
 		return serverState{}
 	}
-	state := serverState{Healthy: h.node.Healthy(ctx), Now: time.Now(), Replicas: map[string]replicaState{}}
+	state := serverState{Healthy: h.node.Healthy(ctx), Now: time.Now(), Replicas: map[string]replicaState{}, Pending: map[string]int64{}}
 	leads := func(group *monitor.RaftGroup) bool { return group == nil || group.Leader == h.node.Name }
 	for _, s := range streams {
 		state.Replicas[s.Name] = replicaState{s.State, leads(s.Cluster)}
@@ -45,7 +48,9 @@ func (h *host) state(ctx context.Context) serverState {
 			if !leads(c.Cluster) {
 				continue
 			}
-			state.Undelivered += int64(c.Pending)
+			if c.Pending > 0 {
+				state.Pending[c.Name] = int64(c.Pending)
+			}
 			if c.Cluster != nil && 1+len(c.Cluster.Replicas) >= quorumReplicas {
 				state.LedConsumers++
 			}
@@ -57,6 +62,14 @@ func (h *host) state(ctx context.Context) serverState {
 // leaderOf returns the server that leads a stream, or -1.
 func (v survey) leaderOf(s *stream) int {
 	return slices.IndexFunc(v, func(server serverState) bool { return server.Replicas[s.Name].Leads })
+}
+
+// pendingOf returns the messages that a consumer has yet to receive.
+func (v survey) pendingOf(c jsload.Consumer) (messages int64) {
+	for _, server := range v {
+		messages += server.Pending[c.Name]
+	}
+	return messages
 }
 
 func (v survey) allAnswered() bool {
@@ -125,4 +138,20 @@ func (v survey) missing(server int, s *stream, acked int64) int64 {
 		holes = int64(own.Last-own.First+1) - int64(own.Messages)
 	}
 	return max(atEnd+holes, fewer)
+}
+
+// manyColdLoads is a number of cold loads that shows their wait, however many streams are too slow to add one.
+const manyColdLoads = 10
+
+// coldLoads returns how often the streams have loaded a cold block since they had the blockEnds of clients.timeColdLoads.
+// suffice reports that these are many, or that at least half of the streams had one.
+func (v survey) coldLoads(blockEnds map[*stream]int64) (loads int, suffice bool) {
+	var streams int
+	for s, end := range blockEnds {
+		if beyond := int64(v.fullest(s).First) - end; beyond > 1 {
+			streams++
+			loads += 1 + int(beyond/s.perBlock())
+		}
+	}
+	return loads, loads >= manyColdLoads || 2*streams >= len(blockEnds)
 }

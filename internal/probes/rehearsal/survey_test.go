@@ -48,3 +48,25 @@ func TestMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestColdLoads(t *testing.T) {
+	for _, tt := range []struct {
+		streams, reached int
+		suffice          bool
+	}{{4, 2, true}, {4, 1, false}, {100, 9, false}, {100, 10, true}} {
+		const end = 100
+		state := serverState{Replicas: map[string]replicaState{}}
+		blockEnds := map[*stream]int64{}
+		for i, s := range newPlan(probeFor(fullStreams(tt.streams, 1e12))).streams {
+			blockEnds[s] = end
+			first := uint64(end + 1) // the stream has deleted its block, but has not needed the next one
+			if i < tt.reached {
+				first++
+			}
+			state.Replicas[s.Name] = replicaState{StreamState: monitor.StreamState{First: first}}
+		}
+		if loads, suffice := (survey{state}).coldLoads(blockEnds); loads != tt.reached || suffice != tt.suffice {
+			t.Errorf("%+v: %d loads, and suffice is %v", tt, loads, suffice)
+		}
+	}
+}

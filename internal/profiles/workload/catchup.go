@@ -92,6 +92,21 @@ func (c Catchup) leastSeconds() float64 {
 	return rejoinSeconds + c.Bytes*catchupPerByte + c.Messages*catchupPerMessage
 }
 
+// UsualCopy returns the bytes per second that two CPUs copy if all large streams have the same size, or 0 if there are none.
+func (w Workload) UsualCopy() float64 {
+	var streams, secondsPerByte float64 // of one byte from each stream
+	for _, g := range w.Streams {
+		if g.Replicated() && w.Server.sentBlockBytes(g) > 0 {
+			streams += float64(g.Count)
+			secondsPerByte += float64(g.Count) * (catchupPerByte + catchupPerMessage/float64(g.RecordSize()))
+		}
+	}
+	if streams == 0 {
+		return 0
+	}
+	return streams / secondsPerByte
+}
+
 // LeastReplacementSeconds returns the time of a replacement on volumes of any throughput, whose fsyncs take some seconds.
 func (w Workload) LeastReplacementSeconds(fsync float64) float64 {
 	return w.Replacement(CatchupVolumes{Reads: math.Inf(1), Writes: math.Inf(1), Fsync: fsync}).Seconds

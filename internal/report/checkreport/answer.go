@@ -115,7 +115,11 @@ func (r Builder) describeReplacementCost() string {
 	default:
 		memory = strings.Replace(memory, " of memory", " of memory for big streams", 1)
 	}
-	return strings.Join(prose.Unique([]string{duration, wait, memory}), "; ")
+	cost := strings.Join(prose.Unique([]string{duration, wait, memory}), "; ")
+	if s := r.rehearsal(); s != nil && !s.Overrules {
+		return "by the model, " + cost
+	}
+	return cost
 }
 
 // describeMemoryNeed returns what a server needs in one part of the answer, and its limit if that is a problem of this part.

@@ -70,7 +70,7 @@ func summarizeRehearsal(run *results.Run) *RehearsalJSON {
 	s := &RehearsalJSON{
 		Phases: []phaseJSON{}, Links: []linkJSON{}, Lifted: []string{},
 		Replicas: evaluate.JudgeReplicas(r).Outcome, Overrules: evaluate.RehearsalOverrules(run),
-		Gaps: append([]measure.Gap{}, evaluate.RehearsalGaps(r)...),
+		Gaps: append([]measure.Gap{}, evaluate.RehearsalGaps(run)...),
 	}
 	if r.Verification != nil {
 		s.Acked = r.Verification.Acked
@@ -196,6 +196,9 @@ func (r Builder) rehearsalPart() page.Part {
 // describeRehearsal returns the sentences below the table.
 func (r Builder) describeRehearsal(s *RehearsalJSON) string {
 	texts := []string{"The models' values are in parentheses"}
+	if r.Run.Rehearsal.GoMemLimit == 0 { // the rest of the report has the memory with it
+		texts[0] += ", and all memory here is without GOMEMLIMIT"
+	}
 	if s.Replicas == evaluate.Passed {
 		texts = append(texts, fmt.Sprintf("No replica lacks any of the %s acknowledged messages", units.Comma(s.Acked)))
 	}
@@ -227,8 +230,8 @@ var gapTexts = map[measure.Gap]string{
 	measure.SmallStreams: "the volumes had room for too little of each stream",
 	measure.FewColdLoads: "few publishes met a cold block",
 	measure.FewerStreams: "the replaced server held fewer streams than the busiest one may",
-	measure.NoOldReads:   "its consumers and gets read only new messages",
-	measure.NoBacklog:    "its queues had no backlog",
+	measure.NoOldReads:   "its gets or replays read only new messages",
+	measure.NoBacklog:    "a queue did not keep its backlog",
 	evaluate.ShortCopy:   fmt.Sprintf("its smaller streams were copied in under %.0f s", evaluate.LevelTime.Seconds()),
 	evaluate.BusyCPUs:    "the CPUs of a host were saturated during the copy",
 }

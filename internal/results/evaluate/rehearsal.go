@@ -69,10 +69,10 @@ func judgeMemory(r *measure.Rehearsal, p measure.Phase) Finding {
 	peak, server := r.PeakMemory(p)
 	f := Finding{Outcome: Failed, Value: new(float64(peak)), Bound: float64(r.MemoryLimit)}
 	switch {
-	case p.OutOfMemory != nil:
-		f.Reason = KilledForMemory
 	case r.MemoryLimit > 0 && peak > r.MemoryLimit && !r.Hosts[server].LimitEnforced:
 		f.Reason = ExceededMemory
+	case p.OutOfMemory != nil:
+		f.Reason = KilledForMemory
 	default:
 		f.Outcome = Passed
 	}

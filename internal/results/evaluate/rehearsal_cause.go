@@ -69,7 +69,9 @@ func bottleneckOf(run *results.Run, p measure.Phase, reason Reason) Bottleneck {
 		{NetworkBottleneck, func(server int, load measure.HostSecond) float64 { return linkPressure(r, server, load) }},
 		{VolumeBottleneck, func(_ int, load measure.HostSecond) float64 { return deviceQueue(load) }},
 		{CPUBottleneck, func(_ int, load measure.HostSecond) float64 { return cpuPressure(load) }},
-		{VolumeBottleneck, func(server int, load measure.HostSecond) float64 { return volumePressure(run, server, load) }},
+		{VolumeBottleneck, func(server int, load measure.HostSecond) float64 {
+			return volumePressure(volumeSpeeds(run), server, load)
+		}},
 	}
 	for _, sign := range signs {
 		strengths := make([]float64, len(loads))
@@ -195,14 +197,27 @@ func deviceQueue(load measure.HostSecond) float64 {
 
 // volumePressure is 1 if the device was mostly busy, or moved most of what the check has measured. The statistics of a device
 // do not show a limit of its cgroup.
-func volumePressure(run *results.Run, server int, load measure.HostSecond) float64 {
-	used := 0.0
-	if volumes := run.Whole().Volumes; server < len(volumes) {
-		reads := CapacityOf(&volumes[server].Recording, metrics.ReadThroughput).Value
-		writes := CapacityOf(&volumes[server].Recording, metrics.WriteThroughput).Value
-		if reads > 0 && writes > 0 {
-			used = load.Read/reads + load.Written/writes
-		}
+func volumePressure(speeds measuredSpeeds, server int, load measure.HostSecond) float64 {
+	return max(speeds.used(server, load), load.DiskBusy) / saturatedFraction
+}
+
+// measuredSpeeds has the bytes per second that a check has measured on the volume of each server.
+type measuredSpeeds []struct{ reads, writes float64 }
+
+func volumeSpeeds(run *results.Run) measuredSpeeds {
+	volumes := run.Whole().Volumes
+	speeds := make(measuredSpeeds, len(volumes))
+	for i, v := range volumes {
+		speeds[i].reads = CapacityOf(&v.Recording, metrics.ReadThroughput).Value
+		speeds[i].writes = CapacityOf(&v.Recording, metrics.WriteThroughput).Value
 	}
-	return max(used, load.DiskBusy) / saturatedFraction
+	return speeds
+}
+
+// used returns the fraction of a volume's throughput that a load takes, or 0 if that is unknown.
+func (s measuredSpeeds) used(server int, load measure.HostSecond) float64 {
+	if server >= len(s) || s[server].reads == 0 || s[server].writes == 0 {
+		return 0
+	}
+	return load.Read/s[server].reads + load.Written/s[server].writes
 }

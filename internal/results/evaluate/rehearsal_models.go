@@ -24,34 +24,40 @@ const (
 	BusyCPUs  measure.Gap = "busy-cpus"  // they slowed the copy down, which shortens the waits and saves memory
 )
 
-// RehearsalGaps returns the ways in which a rehearsal was easier than production. With any, it lifts no warning.
-func RehearsalGaps(r *measure.Rehearsal) []measure.Gap {
+// RehearsalGaps returns the ways in which the rehearsal of a run was easier than production. With any, it lifts no warning.
+func RehearsalGaps(run *results.Run) []measure.Gap {
+	r := run.Rehearsal
 	gaps := slices.Clone(r.Gaps)
 	p := r.Phase(measure.ReplacePhase)
 	if p == nil || p.OutOfMemory != nil {
 		return gaps
 	}
-	if r.Reduced && p.Took < LevelTime.Seconds() {
+	if r.Reduced && p.Copying < LevelTime.Seconds() {
 		gaps = append(gaps, ShortCopy)
 	}
-	if BusiestCPUs(r, *p) >= 0 {
+	if secondsShortOfCPU(run, *p) > p.Took/3 {
 		gaps = append(gaps, BusyCPUs)
 	}
 	return gaps
 }
 
-// BusiestCPUs returns the server whose CPUs were saturated for the longest part of a copy, or -1 if none were for a third of it.
-func BusiestCPUs(r *measure.Rehearsal, p measure.Phase) (server int) {
-	server = -1
-	most := p.Took / 3
-	for i, host := range r.Hosts {
-		saturated := slices.DeleteFunc(slices.Clone(host.During(p.From, p.To)), func(s measure.HostSecond) bool { return cpuPressure(s) < 1 })
-		if seconds := float64(len(saturated)); seconds > most {
-			server = i
-			most = seconds
+// secondsShortOfCPU returns for how long saturated CPUs may have slowed a copy down. They have not while a volume that served
+// the copy ran at its full speed.
+func secondsShortOfCPU(run *results.Run, p measure.Phase) (seconds float64) {
+	const fullSpeed = 0.85 // of the measured throughput, which varies from second to second
+	r := run.Rehearsal
+	speeds := volumeSpeeds(run)
+	for second := max(0, int(p.From)); second <= int(p.To) && second < len(r.Acks); second++ {
+		var cpusSaturated, volumeSaturated bool
+		for server, load := range loadsDuring(r, []int{second}) {
+			cpusSaturated = cpusSaturated || cpuPressure(load) >= 1
+			volumeSaturated = volumeSaturated || server != r.Target && speeds.used(server, load) >= fullSpeed
+		}
+		if cpusSaturated && !volumeSaturated {
+			seconds++
 		}
 	}
-	return server
+	return seconds
 }
 
 // rehearsedReplacement returns the replacement of a rehearsal that ran to its end, or nil. isWhole reports that it stands for
@@ -62,7 +68,7 @@ func rehearsedReplacement(run *results.Run) (p *measure.Phase, isWhole bool) {
 	if p == nil || r.Verification == nil || p.Copied == 0 || p.Acks.Attempted() == 0 || len(r.Hosts) == 0 {
 		return nil, false
 	}
-	return p, RehearsalGaps(r) == nil && !JudgeReplicas(r).IsProblem()
+	return p, RehearsalGaps(run) == nil && !JudgeReplicas(r).IsProblem()
 }
 
 // RehearsalOverrules reports whether the rehearsal of a run may lift the warnings of the models.
@@ -93,10 +99,10 @@ func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait,
 	}
 	r := run.Rehearsal
 	if isWhole && r.FullBytes > 0 && !before.Never && !modeled.Never {
-		// Only the time grows with the size.
+		// Only the time of the copy grows with the size.
 		atFullSize := p.Took
 		if r.Reduced {
-			atFullSize *= max(1, float64(r.FullBytes)/float64(p.Copied))
+			atFullSize += p.Copying * max(0, float64(r.FullBytes)/float64(p.Copied)-1)
 		}
 		seconds = results.Extrapolate(atFullSize, before.Seconds, modeled.Seconds)
 	}

@@ -66,10 +66,13 @@ func TestRehearsalDecides(t *testing.T) {
 		"no acks":          {func(r *measure.Rehearsal) { replace(r).Acks = runtest.Distribution() }, results.Warn},
 		"no load of hosts": {func(r *measure.Rehearsal) { r.Hosts = nil }, results.Warn},
 
-		"a gap":               {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},
-		"saturated CPUs":      {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
-		"a short, small copy": {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 39 }, results.Warn},
-		"a long, small copy":  {func(r *measure.Rehearsal) { r.Reduced, replace(r).Took = true, 40 }, results.Pass},
+		"a gap":          {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},
+		"saturated CPUs": {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
+		"saturated CPUs, and a volume at its limit": {func(r *measure.Rehearsal) {
+			setHost(r, (r.Target+1)%3, measure.HostSecond{CPUBusy: 1, Read: 50e6})
+		}, results.Pass},
+		"a short, small copy": {func(r *measure.Rehearsal) { r.Reduced, replace(r).Copying, replace(r).Took = true, 39, 60 }, results.Warn},
+		"a long, small copy":  {func(r *measure.Rehearsal) { r.Reduced, replace(r).Copying, replace(r).Took = true, 40, 60 }, results.Pass},
 	} {
 		check, r := rehearsedCheck(t)
 		if modeled := OfCheck(WithoutRehearsal(check)).Verdict.Status; modeled != results.Warn {
@@ -87,10 +90,11 @@ func TestOnlyTheTimeOfARehearsalIsScaled(t *testing.T) {
 	p := r.Phase(measure.ReplacePhase)
 	r.Reduced = true
 	r.FullBytes = 100 * p.Copied
-	p.Took = 45
+	p.Took = 52
+	p.Copying = 45
 	got := ReplacementOf(check.Volumes[0])
-	if got.Seconds != 4500 || got.Wait != p.Acks.Max() {
-		t.Errorf("the replacement takes %v s with a wait of %v s, want 4500 s and %v s", got.Seconds, got.Wait, p.Acks.Max())
+	if got.Seconds != 4507 || got.Wait != p.Acks.Max() {
+		t.Errorf("the replacement takes %v s with a wait of %v s, want 4507 s and %v s", got.Seconds, got.Wait, p.Acks.Max())
 	}
 }
 

@@ -55,8 +55,8 @@ const (
 	SmallStreams Gap = "small-streams" // the volumes had no room for several blocks of each stream, or for all its keys
 	FewColdLoads Gap = "few-cold-loads"
 	FewerStreams Gap = "fewer-streams" // the replaced server held fewer streams than the busiest one may
-	NoOldReads   Gap = "no-old-reads"  // consumers and gets read only new messages
-	NoBacklog    Gap = "no-backlog"    // queues were empty
+	NoOldReads   Gap = "no-old-reads"  // gets read only new messages, or a replay ran out of old ones
+	NoBacklog    Gap = "no-backlog"    // a queue did not keep its backlog
 )
 
 // PhaseName identifies a phase of a rehearsal.
@@ -88,9 +88,11 @@ type Phase struct {
 	TimedOut      bool    `json:"timed_out,omitempty"`
 	// Copied is the bytes that the new server has received.
 	Copied int64 `json:"copied_bytes,omitempty"`
+	// Copying is the part of Took from the first block that the new server received until it had caught up.
+	Copying float64 `json:"copying_seconds,omitempty"`
 	// ColdLoads is how often a stream had to load an old block from its volume meanwhile, in order to delete a message.
 	ColdLoads int `json:"cold_loads,omitempty"`
-	// OutOfMemory has the servers that the kernel killed for their memory, which ends the rehearsal.
+	// OutOfMemory has the servers that were killed for their memory, which ends the rehearsal.
 	OutOfMemory []int `json:"out_of_memory,omitempty"`
 }
 
@@ -163,6 +165,15 @@ func (r *Rehearsal) Phase(name PhaseName) *Phase {
 		return &r.Phases[i]
 	}
 	return nil
+}
+
+// AddGaps adds those of the gaps that r does not have yet.
+func (r *Rehearsal) AddGaps(gaps ...Gap) {
+	for _, gap := range gaps {
+		if !slices.Contains(r.Gaps, gap) {
+			r.Gaps = append(r.Gaps, gap)
+		}
+	}
 }
 
 // During returns the seconds that overlap an interval.

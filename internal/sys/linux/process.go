@@ -120,3 +120,20 @@ func (k Kernel) StorageIO() StorageIO {
 	fields := ReadFields(k.procPath("self", "io"))
 	return StorageIO{fields["read_bytes:"], fields["write_bytes:"], fields["cancelled_write_bytes:"]} //nolint:misspell // the kernel's
 }
+
+// HasListener reports whether any process listens on a TCP port in this network namespace. It connects to nothing.
+func (k Kernel) HasListener(port uint64) bool {
+	const listening = 10 // TCP_LISTEN
+	fs, err := procfs.NewFS(k.Proc)
+	if err != nil {
+		return false
+	}
+	ipv4, _ := fs.NetTCP() // a kernel may lack either protocol
+	ipv6, _ := fs.NetTCP6()
+	for _, socket := range append(ipv4, ipv6...) {
+		if socket.St == listening && socket.LocalPort == port {
+			return true
+		}
+	}
+	return false
+}

@@ -76,25 +76,34 @@ func NewIOLimit(device string, t Throttle) (*faultfs.Cgroup, error) {
 // quotaPeriod is the period of a CPU quota in microseconds, as container runtimes set it.
 const quotaPeriod = 100_000
 
+// cpuV1 is the CPU controller of cgroup v1.
+const cpuV1 = "/sys/fs/cgroup/cpu"
+
 // NewCPUQuota creates a cgroup with a quota of the given number of CPUs.
 func NewCPUQuota(processors float64) (*faultfs.Cgroup, error) {
 	if os.Geteuid() != 0 {
 		return nil, errNeedsRoot
 	}
-	const v1, v2 = "/sys/fs/cgroup/cpu", "/sys/fs/cgroup"
-	quota := int64(processors * quotaPeriod)
-	if _, err := os.Stat(filepath.Join(v1, "cpu.cfs_quota_us")); err == nil {
-		return newCgroup(v1, func(dir string) error {
-			return errors.Join(writeControl(dir, "cpu.cfs_period_us", strconv.Itoa(quotaPeriod)),
-				writeControl(dir, "cpu.cfs_quota_us", strconv.FormatInt(quota, 10)))
-		})
+	const v2 = "/sys/fs/cgroup"
+	if _, err := os.Stat(filepath.Join(cpuV1, "cpu.cfs_quota_us")); err == nil {
+		return newCgroup(cpuV1, func(dir string) error { return SetCPUQuota(dir, processors) })
 	}
 	return newCgroup(v2, func(dir string) error {
 		if err := writeControl(v2, "cgroup.subtree_control", "+cpu"); err != nil {
 			return err
 		}
-		return writeControl(dir, "cpu.max", fmt.Sprintf("%d %d", quota, quotaPeriod))
+		return SetCPUQuota(dir, processors)
 	})
+}
+
+// SetCPUQuota changes the quota of the cgroup in dir.
+func SetCPUQuota(dir string, processors float64) error {
+	quota := int64(processors * quotaPeriod)
+	if filepath.Dir(dir) == cpuV1 {
+		return errors.Join(writeControl(dir, "cpu.cfs_period_us", strconv.Itoa(quotaPeriod)),
+			writeControl(dir, "cpu.cfs_quota_us", strconv.FormatInt(quota, 10)))
+	}
+	return writeControl(dir, "cpu.max", fmt.Sprintf("%d %d", quota, quotaPeriod))
 }
 
 // NewMemoryLimit creates a cgroup whose processes and page cache may use the given bytes, without swap. In

@@ -1,0 +1,7 @@
+name: old-messages
+extends: raft
+workload:
+  streams:
+    - {name: log, count: 1, rate: 4, size: 32KiB, stored: 1GB, consumers: [{count: 1, lag: 1h}, {count: 1, replay_rate: 8}]}
+    - {name: jobs, count: 1, rate: 4, size: 32KiB, config: {retention: workqueue}, consumers: [{count: 2, lag: 1h}]}
+    - {name: bus, count: 1, rate: 4, size: 32KiB, config: {retention: interest}, consumers: [{count: 1}, {count: 1, lag: 1h}]}
