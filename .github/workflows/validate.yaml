@@ -36,7 +36,9 @@ jobs:
           - experiment: stacks
             packages: fuse3 s3fs rclone glusterfs-server sshfs socat openssh-sftp-server gocryptfs mergerfs
             flags: --save output
-          - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: --save output }
+          # As with demand, all cases together exceed the timeout.
+          - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: "--save output --case '^([1-9]|1[0-2]):'" }
+          - { experiment: cells, packages: fio fuse3 xfsprogs btrfs-progs, flags: "--save output --case '^(1[3-9]|2.):'" }
           - { experiment: what-if, packages: fuse3, flags: --save output }
           - { experiment: startup, packages: fuse3 }
           # All cases of demand together exceed the timeout.

@@ -147,7 +147,7 @@ func (f *checkFlags) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	if history != nil {
-		f.gated = &gatedCheck{history: history, dir: f.history.Dir, measure: measure, runner: &req.Runner}
+		f.gated = &gatedCheck{history: history, dir: f.history.Dir, measure: measure, request: &req}
 		measure = f.gated.run
 	}
 	return f.runAndReport(cmd, &req.Runner, status, func(ctx context.Context) (results.File, error) {

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"storebench/internal/command"
+	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/report/checkreport"
 	"storebench/internal/results"
@@ -18,7 +19,7 @@ type gatedCheck struct {
 	history *compare.History
 	dir     string
 	measure func(context.Context) (*results.Check, error)
-	runner  *runner.Runner // of measure, for its progress display
+	request *engine.Request // of measure
 
 	saved   []string // the paths of the runs
 	saveErr error
@@ -37,14 +38,21 @@ func (c *gatedCheck) run(ctx context.Context) (*results.Check, error) {
 		return first, nil
 	}
 
-	c.runner.Observe(runner.Progress{Note: "measuring once more: " + checkreport.RepeatReason(first)})
+	c.request.Observe(runner.Progress{Note: "measuring once more: " + checkreport.RepeatReason(first)})
+	// The history has only the values of the check, and what real servers have done must not be forgotten.
+	rehearsal := first.Volumes[0].Rehearsal
+	c.request.Rehearsal = nil
+	c.request.FailFast = c.request.FailFast && rehearsal == nil
 	second, err := c.measure(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, err
 	case err != nil:
-		c.runner.Observe(runner.Progress{Note: "cannot measure once more: " + command.ErrorText(err)})
+		c.request.Observe(runner.Progress{Note: "cannot measure once more: " + command.ErrorText(err)})
 		return first, nil
+	}
+	for _, run := range second.Volumes {
+		run.Rehearsal = rehearsal
 	}
 	c.history.Apply(second, first)
 	c.save(ctx, second)

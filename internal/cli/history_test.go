@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"storebench/internal/command"
+	"storebench/internal/engine"
 	"storebench/internal/engine/runner"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
@@ -55,10 +56,8 @@ func TestGatedCheck(t *testing.T) {
 				t.Fatal(err)
 			}
 			var notes strings.Builder
-			check := &gatedCheck{
-				history: history, dir: flags.Dir,
-				runner: &runner.Runner{Observe: func(p runner.Progress) { notes.WriteString(p.Note) }},
-			}
+			check := &gatedCheck{history: history, dir: flags.Dir, request: &engine.Request{}}
+			check.request.Observe = func(p runner.Progress) { notes.WriteString(p.Note) }
 			measured := 0
 			check.measure = func(context.Context) (*results.Check, error) {
 				if len(check.saved) != measured { // a killed job must not lose the first run
@@ -157,4 +156,29 @@ func BenchmarkTrend(b *testing.B) {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	b.ReportMetric(float64(memory.Sys)/(1<<20), "MiB") // all that the process has obtained, which bounds its peak
+}
+
+func TestSecondCheckKeepsTheRehearsal(t *testing.T) {
+	t.Parallel()
+	flags := command.HistoryFlags{Dir: t.TempDir()}
+	saveNights(t, flags.Dir, 1)
+	history, err := flags.Load(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	rehearsal := runtest.ReadFile(t, rehearsalSample).Check.Volumes[0].Rehearsal
+	check := &gatedCheck{history: history, dir: flags.Dir, request: &engine.Request{Rehearsal: &engine.Rehearsal{}}}
+	check.request.Observe = func(runner.Progress) {}
+	check.measure = func(context.Context) (*results.Check, error) {
+		if check.request.Rehearsal == nil {
+			return runtest.Night(t, repositoryRoot, "gp3", 26, 1).Whole(), nil
+		}
+		run := runtest.Night(t, repositoryRoot, "gp3", 25, slowdown)
+		run.Rehearsal = rehearsal
+		return run.Whole(), nil
+	}
+	last, err := check.run(t.Context())
+	if err != nil || len(check.saved) != 2 || last.Volumes[0].Rehearsal != rehearsal || check.request.Rehearsal != nil {
+		t.Errorf("%d runs were saved, with the error %v, and the last must have the one rehearsal", len(check.saved), err)
+	}
 }

@@ -147,8 +147,8 @@ func measureNetwork(ctx context.Context, r runner.Runner, hosts rehearsal.Hosts)
 	case result.Rehearsal == nil:
 		return nil, fmt.Errorf("%w: the network could not be measured: %s", cmderr.ErrNoVerdict, firstIncident(result))
 	case result.Rehearsal.Problem != "":
-		return nil, fmt.Errorf("%w: %s. The servers need that port between all hosts: free or open it, or give another as "+
-			"the port of the cluster block in --nats-config", cmderr.ErrNoVerdict, result.Rehearsal.Problem)
+		return nil, fmt.Errorf("%w: %s. The servers need that port between all hosts, so free or open it. Outside Kubernetes, "+
+			"the cluster block of --nats-config can name another", cmderr.ErrNoVerdict, result.Rehearsal.Problem)
 	}
 	return result.Rehearsal.Links, nil
 }
@@ -174,11 +174,7 @@ func firstIncident(result *runner.Result) string {
 // preventsRehearsal reports whether a check has ended in a way that real servers would only repeat, or without the rates.
 func preventsRehearsal(run *results.Run) bool {
 	ended := run.HasIncident(results.VolumeFaults...) || run.HasIncident(results.Interrupted, results.HostLost, results.Full)
-	return ended || throughputOf(run, metrics.WriteThroughput) == 0
-}
-
-func throughputOf(run *results.Run, m metrics.Metric) float64 {
-	return evaluate.CapacityOf(&run.Recording, m).Value
+	return ended || evaluate.CapacityOf(&run.Recording, metrics.WriteThroughput).Value == 0
 }
 
 // sizeRehearsal adapts a rehearsal to what the check has measured. The slowest volume or link serves the copy, as it may in
@@ -188,45 +184,27 @@ func sizeRehearsal(p *rehearsal.Probe, check *results.Check, links []measure.Lin
 		sourceFraction = 5.0 / 6 // of the copy
 		spaceFraction  = 0.8     // leaves a margin for the error of the footprint
 	)
-	var reads, sends []float64 // the bytes per second of each server
+	speeds := evaluate.HostSpeeds(check, links)
+	slowest := slices.MinFunc(speeds, func(a, b evaluate.HostSpeed) int { return cmp.Compare(a.Sends, b.Sends) })
+	p.Source = slices.Index(speeds, slowest)
+	p.CopySpeed = slowest.Sends / sourceFraction
+	p.FillSpeed = slowest.Writes
+	p.ReadSpeed = slowest.Reads
 	for server, run := range check.Volumes {
-		reads = append(reads, cmp.Or(throughputOf(run, metrics.ReadThroughput), throughputOf(run, metrics.WriteThroughput)))
-		sends = append(sends, min(reads[server], fastestLinkFrom(links, server)))
-	}
-	p.Source = slices.Index(sends, slices.Min(sends))
-	p.CopySpeed = sends[p.Source] / sourceFraction
-	p.ReadSpeed = slices.Min(reads)
-	p.FillSpeed = math.Inf(1)
-	for _, run := range check.Volumes {
 		limits := runner.Limits(&run.Recording, reserve)
 		p.Space = min(p.Space, int64(spaceFraction*float64(limits.Volume)))
-		p.FillSpeed = min(p.FillSpeed, throughputOf(run, metrics.WriteThroughput))
+		p.FillSpeed = min(p.FillSpeed, speeds[server].Writes)
+		p.ReadSpeed = min(p.ReadSpeed, speeds[server].Reads)
 		p.CopySpeed = min(p.CopySpeed, copySpeedOn(limits.CPUs, p.Workload))
 	}
 	p.CopySpeed = min(p.CopySpeed, p.FillSpeed)
 }
 
-// copySpeedOn returns the bytes per second to plan for, if a server has some CPUs. A copy that ends too soon lifts no warning, so
-// that is the most that any server can copy. If it has few CPUs, they are the limit, and such a copy would take many minutes.
+// copySpeedOn returns the bytes per second that a server with some CPUs can copy from fast volumes. From five CPUs on, that is
+// about the speed of workload.Workload.FastestCopy, because a copy that ends too soon lifts no warning.
 func copySpeedOn(cpus float64, w workload.Workload) float64 {
-	const usualCPUs = 2
-	speed := w.FastestCopy()
-	if cpus < usualCPUs {
-		speed = w.UsualCopy() * cpus / usualCPUs
-	}
-	return cmp.Or(speed, math.Inf(1))
-}
-
-// fastestLinkFrom returns the bytes per second that a server can send, which is infinite if it needs no network. The slow link
-// of another host does not lower that.
-func fastestLinkFrom(links []measure.Link, server int) float64 {
-	var fastest float64
-	for _, link := range links {
-		if link.From == server && !link.Loopback {
-			fastest = max(fastest, link.Throughput)
-		}
-	}
-	return cmp.Or(fastest, math.Inf(1))
+	const usualCPUs, mostCPUs = 2, 5
+	return cmp.Or(w.UsualCopy()*min(cpus, mostCPUs)/usualCPUs, math.Inf(1))
 }
 
 // rehearse runs the real servers, and adds their incidents and their time to the check.

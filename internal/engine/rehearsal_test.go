@@ -34,8 +34,8 @@ func TestFewCPUsGetASmallerCopy(t *testing.T) {
 	g := workload.StreamGroup{Count: 4, Replicas: 3, Rate: 100}
 	g.Size = units.Size(1000 - g.RecordSize())
 	w := workload.Workload{Streams: []workload.StreamGroup{g}}
-	// A record of 1,000 bytes takes at least 3 µs, and usually 8 µs.
-	for cpus, want := range map[float64]float64{16: 333, 2: 333, 1: 62, 0.5: 31} {
+	// On two CPUs, a record of 1,000 bytes takes 8 µs.
+	for cpus, want := range map[float64]float64{16: 312, 5: 312, 2: 125, 0.5: 31} {
 		if got := copySpeedOn(cpus, w) / 1e6; math.Abs(got-want) > 1 {
 			t.Errorf("%g CPUs: %g MB/s, want %g", cpus, got, want)
 		}

@@ -20,7 +20,7 @@ const gp3Prefix = "iops 3000 per 256KiB, flush 1ms, bandwidth "
 const (
 	fsyncTailReason = "The fsync p99 was once 11 to 16 ms against a threshold of 10 ms. Three more runs passed."
 	syncReason      = "The periodic sync takes over 4 s. It blocks a stream only if it meets a state write, " +
-		"which a real run of 130 s rarely has."
+		"which a real run of a few minutes rarely has."
 	waitReason    = "The model has the wait behind the worst burst of writeback. Real pauses took up to half of it."
 	controlReason = "With two CPUs, acks take over 1 s on unthrottled volumes too."
 

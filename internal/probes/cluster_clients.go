@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"storebench/internal/nats/jsload"
 	"storebench/internal/probes/activity"
 	"storebench/internal/probes/load"
@@ -29,16 +27,6 @@ func (rc *raftCluster) openLoop(group int, warmup, duration time.Duration) load.
 	}
 }
 
-// connect returns a JetStream client of one server.
-func (rc *raftCluster) connect(server int) (jetstream.JetStream, error) {
-	const systemAccount = false
-	nc, err := rc.cluster.Connect(server, systemAccount)
-	if err != nil {
-		return nil, err
-	}
-	return jetstream.New(nc, jetstream.WithDefaultTimeout(requestTimeout))
-}
-
 // startConsumers creates the layout's consumers, and starts c reading from them. It opens up to
 // maxConnections, which go to the given servers in turn. The clients run in this process, so their memory is
 // not counted as a server's. raftCluster.close stops them.
@@ -48,7 +36,7 @@ func (rc *raftCluster) startConsumers(
 	rc.consumers = c
 	count := rc.spec.ConsumerCount()
 	for i := range min(count, maxConnections) {
-		js, err := rc.connect(servers[i%len(servers)])
+		js, err := rc.cluster.JetStream(servers[i%len(servers)], requestTimeout)
 		if err != nil {
 			return err
 		}

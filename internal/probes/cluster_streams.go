@@ -34,7 +34,7 @@ func withRequestTimeout(ctx context.Context, fn func(context.Context) error) err
 // the leader transfer. If either phase times out, the transfer counts as unfinished, the round has a warning,
 // and the error is nil.
 func (rc *raftCluster) setupStreams(ctx context.Context) (measure.Round, error) {
-	js, err := rc.connect(witnessServer)
+	js, err := rc.cluster.JetStream(witnessServer, requestTimeout)
 	if err != nil {
 		return measure.Round{}, err
 	}

@@ -5,11 +5,13 @@ package cli
 import (
 	"bytes"
 	"flag"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"storebench/internal/faultfs"
 	"storebench/internal/results/evaluate"
@@ -31,6 +33,14 @@ type causeCase struct {
 	bandwidth string  // of its volume
 	cpus      float64 // its quota
 	flags     string
+}
+
+// causeLoads need much of one resource, and little of the others.
+var causeLoads = map[evaluate.BottleneckResource]string{
+	evaluate.VolumeBottleneck:  "--streams 16 --consumers 16 --rate 16 --size 128KiB --stored 480MB",
+	evaluate.NetworkBottleneck: "--streams 3 --consumers 3 --rate 96 --size 128KiB --stored 90MB",
+	evaluate.CPUBottleneck:     "--streams 6 --consumers 6 --rate 600 --size 1KiB --stored 30MB",
+	evaluate.MemoryBottleneck:  "--streams 4 --consumers 4 --rate 8 --size 64KiB --stored 1GB",
 }
 
 var causeCases = []causeCase{
@@ -68,22 +78,23 @@ func (c causeCase) run(t *testing.T) {
 	t.Cleanup(func() { must(t, quota.Close()) })
 	h := startRehearsalHosts(t, dirs)
 	if c.cpus > 0 {
+		must(t, os.Chmod(quota.Dir(), 0o755)) // as that of a real host is
 		must(t, quota.Add(h.sshds[c.host]))
 	}
 	if c.resource == evaluate.NetworkBottleneck {
 		h.slowDownLink(t, c.host)
 	}
-	load := "--duration 6s --streams 16 --consumers 16 --rate 16 --size 128KiB --stored 480MB --sudo=nats "
-	if c.resource == evaluate.MemoryBottleneck { // only the copy needs much memory
-		load = "--duration 10s --streams 4 --consumers 4 --rate 8 --size 64KiB --stored 1GB --sudo=nats "
-	}
 	path := filepath.Join(*causesDir, c.name+".json.zst")
-	cmd := h.rehearse(t, path, strings.Fields(load+c.flags)...)
+	cmd := h.rehearse(t, path, strings.Fields("--duration 8s --sudo=nats "+causeLoads[c.resource]+" "+c.flags)...)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	must(t, cmd.Start())
-	if c.cpus > 0 { // with so little CPU time, the check would not end
+	if c.resource == evaluate.NetworkBottleneck || c.resource == evaluate.CPUBottleneck {
 		h.awaitStreams(t)
+		// These faults show in the first phases. The later ones would wait for minutes for a server that cannot catch up.
+		defer time.AfterFunc(40*time.Second, func() { _ = cmd.Process.Signal(os.Interrupt) }).Stop()
+	}
+	if c.cpus > 0 { // with so little CPU time, the check would not have ended
 		must(t, cgrouptest.SetCPUQuota(quota.Dir(), c.cpus))
 	}
 	_ = cmd.Wait() // the verdict is not the subject

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"storebench/internal/profiles/workload"
-	"storebench/internal/text/units"
 )
 
 // Consumers are the clients that read the consumers of a workload. Set the fields, then call Start.
@@ -46,7 +45,11 @@ type Consumers struct {
 	reading context.Context
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
-	pacing  chan struct{} // closed by StartPacing
+
+	pacing    chan struct{} // closed by StartPacing
+	mu        sync.Mutex
+	paceStart time.Time
+	schedules map[string]*schedule // by the name of the consumer
 }
 
 // CreateTimeout returns the time to allow for creating n consumers.
@@ -59,6 +62,7 @@ func CreateTimeout(n int) time.Duration {
 func (c *Consumers) Start(ctx context.Context, l Layout) error {
 	c.reading, c.cancel = context.WithCancel(context.Background())
 	c.pacing = make(chan struct{})
+	c.schedules = map[string]*schedule{}
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(cmp.Or(c.Concurrency, 8))
 	for _, stream := range l.Streams {
@@ -75,17 +79,6 @@ func (c *Consumers) Start(ctx context.Context, l Layout) error {
 		return fmt.Errorf("create %d consumers: %w", l.Workload.ConsumerCount(), cmp.Or(context.Cause(ctx), err))
 	}
 	return nil
-}
-
-// StartPacing lets the consumers that have a Pace begin. Call it once, after Start.
-func (c *Consumers) StartPacing() { close(c.pacing) }
-
-// deliveryRate returns the messages per second that a consumer should receive, or 0 if it has no pace.
-func (c *Consumers) deliveryRate(s *Stream, reader Consumer) float64 {
-	if c.Pace == nil {
-		return 0
-	}
-	return c.Pace(s, reader) / float64(s.audiences[reader.Audience].partitions)
 }
 
 // start creates a consumer and starts reading from it.
@@ -109,14 +102,18 @@ func (c *Consumers) start(ctx context.Context, s *Stream, reader Consumer) error
 		legacy, err := js.Conn().JetStream(nats.APIPrefix(APIPrefix(js)))
 		if err == nil {
 			count := func(m *nats.Msg) { c.count(reader, m.Data) }
-			_, err = legacy.Subscribe(config.FilterSubject, count, nats.BindStream(s.Name), nats.OrderedConsumer())
+			options := []nats.SubOpt{nats.BindStream(s.Name), nats.OrderedConsumer()}
+			if config.OptStartSeq > 0 {
+				options = append(options, nats.StartSequence(config.OptStartSeq))
+			}
+			_, err = legacy.Subscribe(config.FilterSubject, count, options...)
 		}
 		return err
 	case c.PullBatch > 0:
 		consumer, err := js.CreateOrUpdateConsumer(ctx, s.Name, config)
 		if err == nil {
 			c.MaxAckPending.Store(int64(max(0, consumer.CachedInfo().Config.MaxAckPending)))
-			c.loops.Go(func() { c.pull(consumer, c.deliveryRate(s, reader), receive) })
+			c.loops.Go(func() { c.pull(consumer, c.scheduleOf(s, reader), receive) })
 		}
 		return err
 	}
@@ -135,27 +132,19 @@ var transientPullErrors = []error{
 	jetstream.ErrConsumerLeadershipChanged, jetstream.ErrServerShutdown, nats.ErrNoResponders,
 }
 
-// pull fetches batches until Stop. While the consumer has no leader it receives nothing. With a rate in messages per second,
-// it keeps to a fixed schedule, and so makes up for such a pause.
-func (c *Consumers) pull(consumer jetstream.Consumer, rate float64, receive jetstream.MessageHandler) {
-	const pacedBatchesPerSecond = 10
+// pull fetches batches until Stop. While the consumer has no leader it receives nothing. pace may be nil.
+func (c *Consumers) pull(consumer jetstream.Consumer, pace *schedule, receive jetstream.MessageHandler) {
 	maxBatch := cmp.Or(consumer.CachedInfo().Config.MaxRequestBatch, c.PullBatch)
 	size := min(c.PullBatch, maxBatch)
-	if rate > 0 {
-		size = min(size, 1+int(rate/pacedBatchesPerSecond))
-		select {
-		case <-c.pacing:
-		case <-c.reading.Done():
-		}
+	if pace != nil {
+		size = min(size, pace.batchSize())
 	}
-	start := time.Now()
-	received := 0
-	for c.reading.Err() == nil {
+	for c.awaitTurn(pace) {
 		batch, err := consumer.Fetch(size, jetstream.FetchMaxWait(time.Second))
 		if err == nil {
 			for m := range batch.Messages() {
 				receive(m)
-				received++
+				pace.count()
 			}
 			err = batch.Error()
 			if err != nil && c.Rejected != nil && !slices.Contains(transientPullErrors, err) {
@@ -164,12 +153,6 @@ func (c *Consumers) pull(consumer jetstream.Consumer, rate float64, receive jets
 		}
 		if err != nil {
 			pause(c.reading)
-		}
-		if rate > 0 {
-			select {
-			case <-time.After(units.FromSeconds(float64(received)/rate) - time.Since(start)):
-			case <-c.reading.Done():
-			}
 		}
 	}
 }

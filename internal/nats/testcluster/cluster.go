@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"storebench/internal/nats/natsfs"
 	"storebench/internal/profiles/workload"
@@ -178,6 +179,16 @@ func (c *Cluster) Node(i int) *Node { return c.nodes[i] }
 
 // Nodes returns all servers.
 func (c *Cluster) Nodes() []*Node { return c.nodes }
+
+// JetStream returns a client of server i in Account, whose requests have a timeout unless their context has one.
+func (c *Cluster) JetStream(i int, timeout time.Duration) (jetstream.JetStream, error) {
+	const systemAccount = false
+	nc, err := c.Connect(i, systemAccount)
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.New(nc, jetstream.WithDefaultTimeout(timeout))
+}
 
 // Connect returns a client that connects only to server i, in the system account if system is true
 // and in Account otherwise.

@@ -41,16 +41,6 @@ type clients struct {
 	inFlight sync.RWMutex // held for reading by each publish
 }
 
-// connect returns a client of this host's server.
-func (c *clients) connect() (jetstream.JetStream, error) {
-	const systemAccount = false
-	nc, err := c.cluster.Connect(0, systemAccount)
-	if err != nil {
-		return nil, err
-	}
-	return jetstream.New(nc, jetstream.WithDefaultTimeout(jsload.RequestTimeout))
-}
-
 // close ends all connections.
 func (c *clients) close() {
 	c.consumers.Stop()
@@ -80,7 +70,7 @@ func (c *clients) configOf(s *stream, messages int64) jetstream.StreamConfig {
 
 // createStreams creates the streams on the messages that the hosts have written.
 func (c *clients) createStreams(ctx context.Context) (err error) {
-	c.js, err = c.connect()
+	c.js, err = c.cluster.JetStream(0, jsload.RequestTimeout)
 	if err != nil {
 		return err
 	}
@@ -123,7 +113,7 @@ func (c *clients) prepare(ctx context.Context, cluster string) error {
 	if err != nil {
 		return err
 	}
-	js, err := c.connect()
+	js, err := c.cluster.JetStream(0, jsload.RequestTimeout)
 	if err != nil {
 		return err
 	}

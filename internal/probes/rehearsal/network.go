@@ -81,7 +81,9 @@ func (n *Network) measure(ctx context.Context, env *probes.Env) ([]measure.Link,
 		if peer == env.Index {
 			continue
 		}
-		links[peer] = measure.Link{From: peer, To: env.Index, Loopback: m.networks[peer] == m.networks[env.Index]}
+		links[peer] = measure.Link{
+			From: peer, To: env.Index, Loopback: m.networks[peer] == m.networks[env.Index], Address: m.routes[peer].Addr().String(),
+		}
 		dialing.Go(func() {
 			var err error
 			conns[peer], links[peer].RoundTrip, err = m.dial(ctx, peer)

@@ -89,12 +89,14 @@ func (v survey) lostOldMessages(streams []*stream) (gaps []measure.Gap) {
 	return gaps
 }
 
-// undelivered returns the messages that the consumers of new messages have yet to receive.
+// undelivered returns the messages that the consumers should have received by now, and have not.
 func (v survey) undelivered(streams []*stream) (messages int64) {
 	for _, s := range streams {
 		for _, consumer := range s.Consumers {
 			if s.paceOf(s.Group.Consumers[consumer.Audience]) == 0 {
 				messages += v.pendingOf(consumer)
+			} else {
+				messages += v.overdueOf(consumer)
 			}
 		}
 	}

@@ -87,3 +87,14 @@ func TestConsumersThatRunOutOfOldMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestConsumerBehindItsPaceHasUndeliveredMessages(t *testing.T) {
+	s := plannedWith("", lagging)
+	for pending, want := range map[int64]int64{1000: 30, 5: 5} {
+		state := surveyOf(s, 1, pending)
+		state[0].Overdue = map[string]int64{s.Consumers[0].Name: 30}
+		if got := state.undelivered([]*stream{s}); got != want {
+			t.Errorf("with %d messages pending, %d are undelivered, want %d", pending, got, want)
+		}
+	}
+}

@@ -28,8 +28,8 @@ func (s *script) observe(ctx context.Context, p *measure.Phase, run phaseFunc) e
 	}
 	for _, stream := range s.plan.streams {
 		old, current := before.leaderOf(stream), s.latest.leaderOf(stream)
-		wasKilled := old == s.plan.target && p.Name != measure.SteadyPhase
-		if old >= 0 && current >= 0 && current != old && !wasKilled {
+		wasDisrupted := stream.dependsOn(s.plan.target, old) && p.Name != measure.SteadyPhase
+		if old >= 0 && current >= 0 && current != old && !wasDisrupted {
 			p.LeadersLost++
 		}
 	}
@@ -46,8 +46,7 @@ func (s *script) steady(ctx context.Context, _ *measure.Phase) error {
 func (s *script) killTarget(ctx context.Context) (time.Time, error) {
 	target := s.plan.target
 	affected := slices.DeleteFunc(s.plan.on(target), func(stream *stream) bool {
-		leader := s.latest.leaderOf(stream)
-		return survivesLoss(stream.Group) && leader >= 0 && leader != target
+		return !stream.dependsOn(target, s.latest.leaderOf(stream))
 	})
 	s.acks.beginOutage(time.Now(), affected)
 	// The meeting makes sure that the director has begun the outage.
@@ -124,10 +123,11 @@ func (s *script) rejoin(ctx context.Context, p *measure.Phase) error {
 func (s *script) awaitCatchup(ctx context.Context, p *measure.Phase) error {
 	target := s.plan.target
 	streams := s.plan.on(target)
+	timeout := s.catchupTimeout(s.plan).Round(time.Second)
 	var earlier survey
 	var copyStart time.Time
 	for start := s.now; ; {
-		isLate := s.now.Sub(start) > catchupTimeout
+		isLate := s.now.Sub(start) > timeout
 		isHealthy := blocking.Sleep(ctx, pollInterval) == nil && s.env.Index == target && s.host.node.Healthy(ctx)
 		hasCopied := copyStart.IsZero() && s.host.hasCopied()
 		health, err := s.meet(ctx, serverState{Healthy: isHealthy, HasCopied: hasCopied}, nil)
@@ -152,7 +152,7 @@ func (s *script) awaitCatchup(ctx context.Context, p *measure.Phase) error {
 		}
 		if isLate {
 			s.result.Problem = fmt.Sprintf("After %v, the server of %s had not caught up with %d of its %d streams",
-				catchupTimeout, s.Names[target], len(s.latest.behind(target, streams, s.latest)), len(streams))
+				timeout, s.Names[target], len(s.latest.behind(target, streams, s.latest)), len(streams))
 			return errTimeout
 		}
 		earlier = s.latest
@@ -167,16 +167,23 @@ func (s *script) replace(ctx context.Context, p *measure.Phase) error {
 	if err != nil {
 		return err
 	}
+	p.Served = s.latest.ledBytes(s.plan.on(s.plan.target))
 	s.host.receives.Store(s.env.Index == s.plan.target)
 	defer s.host.receives.Store(false)
 	if err := s.rejoin(ctx, p); err != nil {
 		return err
 	}
-	for _, replica := range s.latest[s.plan.target].Replicas {
+	var planned, copied int64 // messages
+	for _, stream := range s.plan.on(s.plan.target) {
+		replica := s.latest[s.plan.target].Replicas[stream.Name]
 		p.Copied += int64(replica.Bytes)
+		copied += int64(replica.Messages)
+		planned += stream.messages()
 	}
+	// A short max_age removes messages during the setup, in which nothing is published.
+	s.result.Reduced = s.result.Reduced || copied < planned*3/4
 	var suffice bool
-	p.ColdLoads, suffice = s.latest.coldLoads(blockEnds)
+	p.ColdLoads, suffice = s.latest.coldLoads(blockEnds, s.result.Reduced)
 	if !suffice {
 		s.result.AddGaps(measure.FewColdLoads)
 	}
@@ -226,7 +233,7 @@ func (s *script) verify(ctx context.Context) error {
 	}
 	err = s.await(ctx, verifyTimeout, func() bool {
 		v.Missing, v.Undelivered = s.compare(all[s.plan.director])
-		return s.latest.allAnswered() && slices.Max(v.Missing) == 0 && v.Undelivered == 0
+		return s.latest.allAnswered() && s.latest.consumersAreLed(s.Workload) && slices.Max(v.Missing) == 0 && v.Undelivered == 0
 	})
 	killed, isKilled := errors.AsType[outOfMemoryError](err)
 	switch {
@@ -236,6 +243,8 @@ func (s *script) verify(ctx context.Context) error {
 		return err
 	case !s.latest.allAnswered():
 		s.result.Problem = "A server did not say which messages it has"
+	case !s.latest.consumersAreLed(s.Workload):
+		s.result.Problem = "A consumer had no leader at the end"
 	default:
 		s.result.Verification = &v
 	}

@@ -127,6 +127,11 @@ func (pl *plan) place() {
 
 func (s *stream) isOn(server int) bool { return slices.Contains(s.holders, server) }
 
+// dependsOn reports whether the loss of a server leaves s without a leader. leader is its current one, or -1.
+func (s *stream) dependsOn(server, leader int) bool {
+	return s.isOn(server) && (!survivesLoss(s.Group) || leader < 0 || leader == server)
+}
+
 // tag returns the server tag that only the holders of s have.
 func (s *stream) tag() string {
 	var numbers []string
@@ -253,11 +258,11 @@ func (pl *plan) describe(r *measure.Rehearsal) {
 		return server.StreamCount() - server.StreamsWithoutQuorum()
 	})
 	addGap(measure.FewerStreams, pl.replaces && copied < busiest)
-	addGap(measure.NoOldReads, pl.Workload.RandomReadThroughput() > 0 && pl.Workload.GetRate() > 0)
+	addGap(measure.NoOldReads, pl.Workload.RandomReadThroughput() > 0)
 	for _, s := range pl.streams {
 		isReduced := s.bytes() < s.full
 		r.Reduced = r.Reduced || isReduced
 		lacksColdBlocks := s.bytes() < leastBlocks*float64(s.blockSize)+s.rangesOf(s.Group.Consumers)
-		addGap(measure.SmallStreams, isReduced && (lacksColdBlocks || s.messages() < int64(s.Keys)))
+		addGap(measure.SmallStreams, isReduced && (lacksColdBlocks || s.messages() < int64(s.Keys*max(1, s.Group.History()))))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"storebench/internal/nats/jsload"
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results/measure"
 	"storebench/internal/text/units"
@@ -96,5 +97,29 @@ func TestStreamsReachTheirNextBlocksAtDifferentTimes(t *testing.T) {
 	slices.Sort(untilNext)
 	if len(slices.Compact(untilNext)) != len(pl.streams) {
 		t.Errorf("the streams have %v messages left in their oldest blocks", untilNext)
+	}
+}
+
+func TestBucketWithoutItsHistoryIsAGap(t *testing.T) {
+	bucket := workload.StreamGroup{Name: "bucket", Count: 1, Replicas: 3, Rate: 10, Size: 64 << 10, Keys: 40_000}
+	for history, want := range map[int]bool{1: false, 10: true} {
+		bucket.Config.MaxMsgsPerSubject = history
+		if gaps := described(probeFor(bucket)).Gaps; slices.Contains(gaps, measure.SmallStreams) != want {
+			t.Errorf("with a history of %d, the gaps are %v", history, gaps)
+		}
+	}
+}
+
+func TestStreamsThatAKillDisrupts(t *testing.T) {
+	const killed = 0
+	for _, tt := range []struct {
+		holders []int
+		leader  int
+		want    bool
+	}{{[]int{0, 1, 2}, 0, true}, {[]int{0, 1, 2}, 1, false}, {[]int{0, 1, 2}, -1, true}, {[]int{0, 1}, 1, true}, {[]int{1, 2}, 1, false}} {
+		s := &stream{Stream: &jsload.Stream{Group: workload.StreamGroup{Replicas: len(tt.holders)}}, holders: tt.holders}
+		if got := s.dependsOn(killed, tt.leader); got != tt.want {
+			t.Errorf("%+v: %v", tt, got)
+		}
 	}
 }

@@ -46,8 +46,6 @@ const (
 	setupTimeout = 2 * time.Minute
 	// failoverTimeout exceeds the longest failover that any verdict allows.
 	failoverTimeout = time.Minute
-	// catchupTimeout is six times what a copy is meant to take.
-	catchupTimeout = 5 * time.Minute
 	// verifyTimeout allows for a redelivery after the default ack_wait.
 	verifyTimeout = 45 * time.Second
 )
@@ -65,12 +63,13 @@ func (p *Probe) Director() int { return newPlan(p).director }
 // Info implements probes.Probe.
 func (p *Probe) Info() probes.Info {
 	const slowestFill = 5e6 // bytes per second
-	footprint := newPlan(p).footprint()
+	pl := newPlan(p)
+	footprint := pl.footprint()
 	creation := 3 * time.Duration(p.Workload.StreamCount()+p.Workload.ConsumerCount()) * time.Second
 	return probes.Info{
 		Footprint: footprint,
 		Overhead: units.FromSeconds(float64(footprint.Bytes)/slowestFill) + creation +
-			6*setupTimeout + 2*failoverTimeout + 2*catchupTimeout + verifyTimeout,
+			6*setupTimeout + 2*failoverTimeout + 2*p.catchupTimeout(pl) + verifyTimeout,
 	}
 }
 
@@ -87,6 +86,9 @@ func (p *Probe) fillTime(pl *plan) time.Duration {
 func (p *Probe) copyTime(pl *plan) time.Duration {
 	return units.FromSeconds(pl.targetBytes() / p.CopySpeed)
 }
+
+// catchupTimeout returns how long a server may take to catch up. That is six times what its copy is meant to take.
+func (p *Probe) catchupTimeout(pl *plan) time.Duration { return max(5*time.Minute, 6*p.copyTime(pl)) }
 
 // restartTime returns the time of a start after a kill, in which a server reads all its blocks.
 func (p *Probe) restartTime(pl *plan) time.Duration {

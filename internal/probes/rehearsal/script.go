@@ -142,7 +142,9 @@ func (s *script) on(ctx context.Context, server int, step func(context.Context) 
 
 // survey asks all servers for their state.
 func (s *script) survey(ctx context.Context) (err error) {
-	s.latest, err = s.meet(ctx, s.host.state(ctx), nil)
+	state := s.host.state(ctx)
+	state.Overdue = s.clients.consumers.Overdue()
+	s.latest, err = s.meet(ctx, state, nil)
 	return err
 }
 

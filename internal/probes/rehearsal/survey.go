@@ -24,6 +24,8 @@ type serverState struct {
 	LedConsumers int
 	// Pending has the messages that each consumer which it leads has yet to receive, by its name.
 	Pending map[string]int64
+	// Overdue has the messages by which each consumer with a pace is behind that, if the clients run on this host.
+	Overdue map[string]int64
 	// HasCopied reports that a new server has received a whole block.
 	HasCopied bool
 }
@@ -70,6 +72,25 @@ func (v survey) pendingOf(c jsload.Consumer) (messages int64) {
 		messages += server.Pending[c.Name]
 	}
 	return messages
+}
+
+// overdueOf returns the messages by which a consumer is behind its pace, although it has them to read.
+func (v survey) overdueOf(c jsload.Consumer) (messages int64) {
+	for _, server := range v {
+		messages += server.Overdue[c.Name]
+	}
+	return min(messages, v.pendingOf(c))
+}
+
+// ledBytes returns the size of those of the streams that each server leads.
+func (v survey) ledBytes(streams []*stream) []int64 {
+	bytes := make([]int64, len(v))
+	for _, s := range streams {
+		if leader := v.leaderOf(s); leader >= 0 {
+			bytes[leader] += int64(v[leader].Replicas[s.Name].Bytes)
+		}
+	}
+	return bytes
 }
 
 func (v survey) allAnswered() bool {
@@ -141,11 +162,12 @@ func (v survey) missing(server int, s *stream, acked int64) int64 {
 }
 
 // manyColdLoads is a number of cold loads that shows their wait, however many streams are too slow to add one.
-const manyColdLoads = 10
+const manyColdLoads = 8
 
 // coldLoads returns how often the streams have loaded a cold block since they had the blockEnds of clients.timeColdLoads.
-// suffice reports that these are many, or that at least half of the streams had one.
-func (v survey) coldLoads(blockEnds map[*stream]int64) (loads int, suffice bool) {
+// suffice reports that these are many. At their real size, it is enough that half of the streams had one, because they were made
+// to meet their next block, which few of them would during a real copy.
+func (v survey) coldLoads(blockEnds map[*stream]int64, reduced bool) (loads int, suffice bool) {
 	var streams int
 	for s, end := range blockEnds {
 		if beyond := int64(v.fullest(s).First) - end; beyond > 1 {
@@ -153,5 +175,5 @@ func (v survey) coldLoads(blockEnds map[*stream]int64) (loads int, suffice bool)
 			loads += 1 + int(beyond/s.perBlock())
 		}
 	}
-	return loads, loads >= manyColdLoads || 2*streams >= len(blockEnds)
+	return loads, loads >= manyColdLoads || len(blockEnds) == 0 || !reduced && 2*streams >= len(blockEnds)
 }

@@ -52,8 +52,8 @@ func TestMissing(t *testing.T) {
 func TestColdLoads(t *testing.T) {
 	for _, tt := range []struct {
 		streams, reached int
-		suffice          bool
-	}{{4, 2, true}, {4, 1, false}, {100, 9, false}, {100, 10, true}} {
+		reduced, suffice bool
+	}{{4, 2, false, true}, {4, 1, false, false}, {4, 4, true, false}, {100, 7, false, false}, {100, 8, true, true}} {
 		const end = 100
 		state := serverState{Replicas: map[string]replicaState{}}
 		blockEnds := map[*stream]int64{}
@@ -65,7 +65,7 @@ func TestColdLoads(t *testing.T) {
 			}
 			state.Replicas[s.Name] = replicaState{StreamState: monitor.StreamState{First: first}}
 		}
-		if loads, suffice := (survey{state}).coldLoads(blockEnds); loads != tt.reached || suffice != tt.suffice {
+		if loads, suffice := (survey{state}).coldLoads(blockEnds, tt.reduced); loads != tt.reached || suffice != tt.suffice {
 			t.Errorf("%+v: %d loads, and suffice is %v", tt, loads, suffice)
 		}
 	}

@@ -57,6 +57,7 @@ type phaseValues struct {
 type linkJSON struct {
 	From       string  `json:"from"`
 	To         string  `json:"to"`
+	Address    string  `json:"address"` // of From
 	RoundTrip  float64 `json:"round_trip"`
 	Throughput float64 `json:"throughput"`
 }
@@ -77,7 +78,7 @@ func summarizeRehearsal(run *results.Run) *RehearsalJSON {
 	}
 	for _, link := range r.Links {
 		from, to := evaluate.ServerName(run, link.From), evaluate.ServerName(run, link.To)
-		s.Links = append(s.Links, linkJSON{from, to, link.RoundTrip, link.Throughput})
+		s.Links = append(s.Links, linkJSON{from, to, link.Address, link.RoundTrip, link.Throughput})
 	}
 	modeled := evaluate.WithoutRehearsal(run.Whole())
 	predicted := predictPhases(modeled, r)
@@ -227,10 +228,10 @@ func (r Builder) describeRehearsal(s *RehearsalJSON) string {
 
 // gapTexts complete the sentence "The rehearsal lifts no warning, because".
 var gapTexts = map[measure.Gap]string{
-	measure.SmallStreams: "the volumes had room for too little of each stream",
+	measure.SmallStreams: "it held too little of a stream or a bucket",
 	measure.FewColdLoads: "few publishes met a cold block",
 	measure.FewerStreams: "the replaced server held fewer streams than the busiest one may",
-	measure.NoOldReads:   "its gets or replays read only new messages",
+	measure.NoOldReads:   "its gets, puts or replays found no cold blocks",
 	measure.NoBacklog:    "a queue did not keep its backlog",
 	evaluate.ShortCopy:   fmt.Sprintf("its smaller streams were copied in under %.0f s", evaluate.LevelTime.Seconds()),
 	evaluate.BusyCPUs:    "the CPUs of a host were saturated during the copy",
@@ -248,7 +249,7 @@ func (r Builder) rehearsalLines() (lines page.Lines) {
 		}
 		lines.Add("Caveat", "The rehearsal lifts no warning, because "+page.JoinNames(reasons)+".")
 	case s.liftedTitles != nil:
-		lines.Add("Lifted", "Real servers did better than the model for "+page.JoinNames(s.liftedTitles)+".")
+		lines.Add("Lifted", "Real servers did better than the model: "+page.JoinNames(s.liftedTitles)+".")
 	}
 	return lines
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 )
@@ -54,10 +53,11 @@ func bottleneckOf(run *results.Run, p measure.Phase, reason Reason) Bottleneck {
 		return blame(MemoryBottleneck, server)
 	}
 
-	// A quorum does not need the server that is away, so only its link and its catch-up can be the target's fault.
-	isNeeded := func(server int) bool {
-		return server != r.Target || p.Name == measure.SteadyPhase || reason == NotCompleted || r.Phase(measure.KillPhase) == nil
-	}
+	// A quorum does not need the server that is away, so only its link and its catch-up can be the target's fault. It can also
+	// depose a leader, because a follower that is blocked for some seconds starts an election.
+	targetCounts := p.Name == measure.SteadyPhase || reason == NotCompleted || reason == LostLeaders || r.Phase(measure.KillPhase) == nil
+	isNeeded := func(server int) bool { return server != r.Target || targetCounts }
+	speeds := rehearsedSpeeds(run)
 	// Each sign has a strength, and explains the problem from 1 on. Memory comes first, because a lack of it costs CPU time and
 	// I/O. CPUs that are merely busy come late, because a long queue on a link or a device is more specific.
 	signs := []struct {
@@ -70,7 +70,7 @@ func bottleneckOf(run *results.Run, p measure.Phase, reason Reason) Bottleneck {
 		{VolumeBottleneck, func(_ int, load measure.HostSecond) float64 { return deviceQueue(load) }},
 		{CPUBottleneck, func(_ int, load measure.HostSecond) float64 { return cpuPressure(load) }},
 		{VolumeBottleneck, func(server int, load measure.HostSecond) float64 {
-			return volumePressure(volumeSpeeds(run), server, load)
+			return volumePressure(speeds[server], load)
 		}},
 	}
 	for _, sign := range signs {
@@ -95,9 +95,12 @@ func troubledSeconds(r *measure.Rehearsal, p measure.Phase, reason Reason) (seco
 			continue
 		}
 		all = append(all, second)
-		wait := min(acks.Max, results.WarnPromise.Ack.Seconds())
-		if acks.Lost > 0 {
+		var wait float64
+		switch {
+		case acks.Lost > 0:
 			wait = results.WarnPromise.Ack.Seconds()
+		case p.Acks.Lost() == 0: // slow acks at other times need not have the cause of a loss
+			wait = min(acks.Max, results.WarnPromise.Ack.Seconds())
 		}
 		if wait >= results.PassPromise.Ack.Seconds() {
 			for later := range int(math.Ceil(wait)) {
@@ -197,27 +200,6 @@ func deviceQueue(load measure.HostSecond) float64 {
 
 // volumePressure is 1 if the device was mostly busy, or moved most of what the check has measured. The statistics of a device
 // do not show a limit of its cgroup.
-func volumePressure(speeds measuredSpeeds, server int, load measure.HostSecond) float64 {
-	return max(speeds.used(server, load), load.DiskBusy) / saturatedFraction
-}
-
-// measuredSpeeds has the bytes per second that a check has measured on the volume of each server.
-type measuredSpeeds []struct{ reads, writes float64 }
-
-func volumeSpeeds(run *results.Run) measuredSpeeds {
-	volumes := run.Whole().Volumes
-	speeds := make(measuredSpeeds, len(volumes))
-	for i, v := range volumes {
-		speeds[i].reads = CapacityOf(&v.Recording, metrics.ReadThroughput).Value
-		speeds[i].writes = CapacityOf(&v.Recording, metrics.WriteThroughput).Value
-	}
-	return speeds
-}
-
-// used returns the fraction of a volume's throughput that a load takes, or 0 if that is unknown.
-func (s measuredSpeeds) used(server int, load measure.HostSecond) float64 {
-	if server >= len(s) || s[server].reads == 0 || s[server].writes == 0 {
-		return 0
-	}
-	return load.Read/s[server].reads + load.Written/s[server].writes
+func volumePressure(speed HostSpeed, load measure.HostSecond) float64 {
+	return max(speed.used(load), load.DiskBusy) / saturatedFraction
 }

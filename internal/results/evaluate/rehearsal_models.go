@@ -16,6 +16,7 @@ import (
 
 // LevelTime is how long a copy must run until the wait and the memory of a longer one would be the same. The wait levels off
 // once the streams are copied at the full speed, and the memory last, when Go has begun to collect the received blocks.
+// docs/accuracy.md has the measurements.
 const LevelTime = 40 * time.Second
 
 // The gaps that follow from what a rehearsal has observed.
@@ -46,12 +47,12 @@ func RehearsalGaps(run *results.Run) []measure.Gap {
 func secondsShortOfCPU(run *results.Run, p measure.Phase) (seconds float64) {
 	const fullSpeed = 0.85 // of the measured throughput, which varies from second to second
 	r := run.Rehearsal
-	speeds := volumeSpeeds(run)
+	speeds := rehearsedSpeeds(run)
 	for second := max(0, int(p.From)); second <= int(p.To) && second < len(r.Acks); second++ {
 		var cpusSaturated, volumeSaturated bool
 		for server, load := range loadsDuring(r, []int{second}) {
 			cpusSaturated = cpusSaturated || cpuPressure(load) >= 1
-			volumeSaturated = volumeSaturated || server != r.Target && speeds.used(server, load) >= fullSpeed
+			volumeSaturated = volumeSaturated || server != r.Target && speeds[server].used(load) >= fullSpeed
 		}
 		if cpusSaturated && !volumeSaturated {
 			seconds++
@@ -114,7 +115,7 @@ func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait,
 	observed := results.Extrapolate(longest, before.Wait, modeled.Wait)
 	f := JudgePhase(run, *p)
 	isOwnFault := f.IsProblem() && isWaitForVolume(f) && ServerName(run, f.Bottleneck.Server) == run.VolumeName()
-	isExact := isWhole && p.Acks.Lost() == 0
+	isExact := isWhole && p.Acks.Lost() == 0 && standsForVolume(testedRun(run), p)
 	switch {
 	case isExact && (isOwnFault || !f.IsProblem()):
 		wait = observed
@@ -137,17 +138,19 @@ func ServerName(run *results.Run, server int) string {
 
 // memoryNeed returns the memory that a server needs at one end of the volumes' speed, as any rehearsal of a run corrects it.
 func memoryNeed(run *results.Run, end func(copySpeed) float64) workload.MemoryNeed {
-	needOf := func(run *results.Run) workload.MemoryNeed {
-		reads, writes := copySpeedOf(run, metrics.ReadThroughput), copySpeedOf(run, metrics.WriteThroughput)
-		return run.Workload.MemoryNeed(end(reads), end(writes))
+	speedsOf := func(run *results.Run) (reads, writes float64) {
+		return end(copySpeedOf(run, metrics.ReadThroughput)), end(copySpeedOf(run, metrics.WriteThroughput))
 	}
-	need := needOf(run)
+	need := run.Workload.MemoryNeed(speedsOf(run))
 	r := run.Rehearsal
 	p, isWhole := rehearsedReplacement(run)
 	if p == nil || int64(run.Workload.Server.GoMemLimit) != r.GoMemLimit {
 		return need
 	}
-	before := needOf(testedRun(run))
+	tested := testedRun(run)
+	reads, writes := speedsOf(tested)
+	rehearsed := rehearsedReads(tested, p, reads)
+	before := tested.Workload.MemoryNeed(rehearsed, writes)
 	sufficed := memoryThatSufficed(r)
 	observed := results.Extrapolate(sufficed, before.Catchup.WithGoMemLimit, need.Catchup.WithGoMemLimit)
 	collectsLate := !run.Workload.Server.LimitsGarbage()
@@ -165,7 +168,7 @@ func memoryNeed(run *results.Run, end func(copySpeed) float64) workload.MemoryNe
 	}
 	for _, limits := range []*workload.MemoryLimits{&need.Steady, &need.LeastSteady, &need.Catchup, &need.LeastCatchup} {
 		limits.WithGoMemLimit = min(limits.WithGoMemLimit, observed)
-		if collectsLate {
+		if collectsLate && !r.Reduced { // garbage can go on growing for minutes
 			limits.WithoutGoMemLimit = min(limits.WithoutGoMemLimit, observed)
 		}
 	}

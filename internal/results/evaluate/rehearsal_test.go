@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -63,13 +64,14 @@ func TestRehearsalDecides(t *testing.T) {
 		"no restart":       {func(r *measure.Rehearsal) { r.Phases = r.Phases[:2] }, results.Inconclusive},
 		"an endless copy":  {func(r *measure.Rehearsal) { replace(r).TimedOut = true }, results.Inconclusive},
 		"no replacement":   {func(r *measure.Rehearsal) { r.Phases = r.Phases[:3] }, results.Warn},
+		"no known source":  {func(r *measure.Rehearsal) { replace(r).Served = nil }, results.Warn},
 		"no acks":          {func(r *measure.Rehearsal) { replace(r).Acks = runtest.Distribution() }, results.Warn},
 		"no load of hosts": {func(r *measure.Rehearsal) { r.Hosts = nil }, results.Warn},
 
 		"a gap":          {func(r *measure.Rehearsal) { r.Gaps = []measure.Gap{measure.FewColdLoads} }, results.Warn},
 		"saturated CPUs": {func(r *measure.Rehearsal) { setHost(r, 1, busy) }, results.Warn},
 		"saturated CPUs, and a volume at its limit": {func(r *measure.Rehearsal) {
-			setHost(r, (r.Target+1)%3, measure.HostSecond{CPUBusy: 1, Read: 50e6})
+			setHost(r, (r.Target+1)%3, measure.HostSecond{CPUBusy: 1, Read: 70e6})
 		}, results.Pass},
 		"a short, small copy": {func(r *measure.Rehearsal) { r.Reduced, replace(r).Copying, replace(r).Took = true, 39, 60 }, results.Warn},
 		"a long, small copy":  {func(r *measure.Rehearsal) { r.Reduced, replace(r).Copying, replace(r).Took = true, 40, 60 }, results.Pass},
@@ -82,6 +84,46 @@ func TestRehearsalDecides(t *testing.T) {
 		if got := OfCheck(check).Verdict.Status; got != tt.want {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
+	}
+}
+
+// A copy through a slow link neither loads the other volumes, nor takes the memory of one from a faster host.
+func TestSlowSourceStandsOnlyForItself(t *testing.T) {
+	check, r := rehearsedCheck(t)
+	p := r.Phase(measure.ReplacePhase)
+	source := slices.Index(p.Served, slices.Max(p.Served))
+	other := check.Volumes[(source+1)%3]
+	memory := MemoryNeedOf(other).Catchup.WithGoMemLimit
+	for i, link := range r.Links {
+		if link.From == source || link.To == source {
+			r.Links[i].Throughput = 5e6
+		}
+	}
+	for i := range r.Hosts {
+		setHost(r, i, measure.HostSecond{Memory: 200 << 20})
+	}
+	if got := ReplacementOf(check.Volumes[source]).Wait; got != p.Acks.Max() {
+		t.Errorf("the wait of the source is %v s, want the observed one", got)
+	}
+	if got, want := ReplacementOf(other).Wait, modeledReplacement(other).Wait; got != want {
+		t.Errorf("the wait of another volume is %v s, want the modeled %v s", got, want)
+	}
+	if got := MemoryNeedOf(other).Catchup.WithGoMemLimit; got < memory/2 {
+		t.Errorf("a server needs only %v MiB instead of %v MiB", got/(1<<20), memory/(1<<20))
+	}
+}
+
+// A follower that is blocked on its volume starts an election.
+func TestNewServerCanCostALeader(t *testing.T) {
+	check, r := rehearsedCheck(t)
+	for server := range r.Hosts {
+		setHost(r, server, measure.HostSecond{})
+	}
+	setHost(r, r.Target, measure.HostSecond{DiskBusy: 1, DiskLatency: 0.5})
+	p := r.Phase(measure.ReplacePhase)
+	p.LeadersLost = 1
+	if got := JudgePhase(check.Volumes[0], *p).Bottleneck; got.Resource != VolumeBottleneck || got.Server != r.Target {
+		t.Errorf("the cause is %q of server %d, want the volume of server %d", got.Resource, got.Server, r.Target)
 	}
 }
 
@@ -106,7 +148,7 @@ func TestCauseOfASlowAck(t *testing.T) {
 	}{
 		"nothing":            {measure.HostSecond{}, ""},
 		"a busy device":      {measure.HostSecond{DiskBusy: 1, DiskLatency: 0.01}, VolumeBottleneck},
-		"a cgroup's limit":   {measure.HostSecond{Read: 40e6}, VolumeBottleneck},
+		"a cgroup's limit":   {measure.HostSecond{Read: 60e6}, VolumeBottleneck},
 		"a full link":        {measure.HostSecond{Sent: link, DiskBusy: 1, DiskLatency: 0.5}, NetworkBottleneck},
 		"busy CPUs":          {measure.HostSecond{CPUBusy: 1, DiskBusy: 1, DiskLatency: 0.01}, CPUBottleneck},
 		"a long queue":       {measure.HostSecond{CPUBusy: 1, DiskBusy: 1, DiskLatency: 0.5}, VolumeBottleneck},

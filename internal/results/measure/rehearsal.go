@@ -45,6 +45,7 @@ type Link struct {
 	RoundTrip  float64 `json:"round_trip_seconds"`
 	Throughput float64 `json:"throughput"` // bytes per second
 	Loopback   bool    `json:"loopback,omitempty"`
+	Address    string  `json:"address,omitempty"` // of From
 }
 
 // Gap is a part of production that a rehearsal did not have.
@@ -52,10 +53,10 @@ type Gap string
 
 // The gaps.
 const (
-	SmallStreams Gap = "small-streams" // the volumes had no room for several blocks of each stream, or for all its keys
+	SmallStreams Gap = "small-streams" // a stream was too small for its cold blocks, or a bucket for all its values
 	FewColdLoads Gap = "few-cold-loads"
 	FewerStreams Gap = "fewer-streams" // the replaced server held fewer streams than the busiest one may
-	NoOldReads   Gap = "no-old-reads"  // gets read only new messages, or a replay ran out of old ones
+	NoOldReads   Gap = "no-old-reads"  // gets and puts found their blocks in the page cache, or a replay ran out of old messages
 	NoBacklog    Gap = "no-backlog"    // a queue did not keep its backlog
 )
 
@@ -88,6 +89,8 @@ type Phase struct {
 	TimedOut      bool    `json:"timed_out,omitempty"`
 	// Copied is the bytes that the new server has received.
 	Copied int64 `json:"copied_bytes,omitempty"`
+	// Served has the bytes of the streams that each server led when the copy began.
+	Served []int64 `json:"served_bytes,omitempty"`
 	// Copying is the part of Took from the first block that the new server received until it had caught up.
 	Copying float64 `json:"copying_seconds,omitempty"`
 	// ColdLoads is how often a stream had to load an old block from its volume meanwhile, in order to delete a message.
