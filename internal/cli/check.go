@@ -73,7 +73,7 @@ Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 	markRare(cmd, "context", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
 		"js-domain", "inbox-prefix")
 	markRare(cmd, "get-rate", "keys", "memory-limit") // only workloads with gets or KV buckets need these
-	markRare(cmd, "fanout")
+	markRare(cmd, "fanout", "cipher")
 	return cmd
 }
 

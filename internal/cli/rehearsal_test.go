@@ -32,7 +32,7 @@ func TestPlanStartsFromTheRehearsal(t *testing.T) {
 		{[]string{rehearsalSample}, results.Warn},
 		{[]string{fast}, results.Pass},
 		{[]string{fast, "--rate", "9"}, results.Pass},
-		{[]string{fast, "--rate", "8000"}, results.Fail},
+		{[]string{fast, "--rate", "8000", "--stored", "100GB"}, results.Fail},
 		{[]string{killed}, results.Fail},
 		{[]string{killed, "--rate", "9"}, results.Fail},
 		{[]string{killed, "--rate", "4"}, results.Inconclusive},

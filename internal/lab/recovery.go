@@ -116,6 +116,7 @@ func (s shape) withOneGiB() shape {
 
 var recoveryCases = []replacementCase{
 	// A driver that shares no code with storebench saw a max ack of 3.5 s, 0.8 s and 2.7 s, a kill, and lost publishes.
+	// The simulated disks are in memory, and for the first case 24 GB of that were too little.
 	{megabytes: 125, shape: shape{streams: 40, consumers: 40, rate: 200, size: 8 << 10, stored: 2e9}},
 	{megabytes: 125, shape: shape{streams: 10, consumers: 10, rate: 100, size: 8 << 10, stored: 2e9}.withOneGiB()},
 	{megabytes: 125, shape: lightStreams(32, 1500)},

@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
+	"storebench/internal/upstream"
 )
 
 // Bottleneck is the resource of one host that explains a problem of a rehearsal.
@@ -65,6 +66,7 @@ func bottleneckOf(run *results.Run, p measure.Phase, reason Reason) Bottleneck {
 		strength func(server int, load measure.HostSecond) float64
 	}{
 		{MemoryBottleneck, func(_ int, load measure.HostSecond) float64 { return memoryPressure(r, load) }},
+		{MemoryBottleneck, func(server int, load measure.HostSecond) float64 { return rereading(r, p, server, load) }},
 		{CPUBottleneck, func(_ int, load measure.HostSecond) float64 { return throttling(load) }},
 		{NetworkBottleneck, func(server int, load measure.HostSecond) float64 { return linkPressure(r, server, load) }},
 		{VolumeBottleneck, func(_ int, load measure.HostSecond) float64 { return deviceQueue(load) }},
@@ -149,6 +151,21 @@ func memoryPressure(r *measure.Rehearsal, load measure.HostSecond) (pressure flo
 		pressure = max(pressure, float64(load.Memory)/(ofGoMemLimit*float64(r.GoMemLimit)))
 	}
 	return pressure
+}
+
+// rereading is 1 if a leader at its GOMEMLIMIT has read twice the bytes that the copy and the cold loads explain. Each garbage
+// collection drops the blocks that it is sending, so it loads them again and again, which saturates its volume.
+func rereading(r *measure.Rehearsal, p measure.Phase, server int, load measure.HostSecond) float64 {
+	const nearLimit = 0.9
+	isAtLimit := r.GoMemLimit > 0 && float64(load.Memory) >= nearLimit*float64(r.GoMemLimit)
+	if !isAtLimit || server >= len(p.Served) || p.Served[server] == 0 {
+		return 0
+	}
+	var read float64
+	for _, s := range r.Hosts[server].During(p.From, p.To) {
+		read += s.Read
+	}
+	return read / (2 * float64(p.Served[server]+int64(p.ColdLoads)*upstream.LargeBlock))
 }
 
 // throttling is 1 if a CPU quota has taken so much time that it can explain a timeout.

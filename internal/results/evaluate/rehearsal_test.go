@@ -127,6 +127,20 @@ func TestNewServerCanCostALeader(t *testing.T) {
 	}
 }
 
+func TestLeaderThatRereadsItsBlocksLacksMemory(t *testing.T) {
+	for times, want := range map[float64]BottleneckResource{1.2: VolumeBottleneck, 4: MemoryBottleneck} {
+		check, r := rehearsedCheck(t)
+		p := r.Phase(measure.ReplacePhase)
+		p.Acks = waitsFor(3 * time.Second)
+		source := slices.Index(p.Served, slices.Max(p.Served))
+		reads := times * float64(p.Served[source]) / (p.To - p.From)
+		setHost(r, source, measure.HostSecond{Memory: r.GoMemLimit, Read: reads, DiskBusy: 1, DiskLatency: 0.5})
+		if got := JudgePhase(check.Volumes[0], *p).Bottleneck; got.Resource != want || got.Server != source {
+			t.Errorf("reading the copy %v times: %q of server %d, want %q", times, got.Resource, got.Server, want)
+		}
+	}
+}
+
 func TestOnlyTheTimeOfARehearsalIsScaled(t *testing.T) {
 	check, r := rehearsedCheck(t)
 	p := r.Phase(measure.ReplacePhase)

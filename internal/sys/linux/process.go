@@ -128,8 +128,9 @@ func (k Kernel) HasListener(port uint64) bool {
 	if err != nil {
 		return false
 	}
-	ipv4, _ := fs.NetTCP() // a kernel may lack either protocol
-	ipv6, _ := fs.NetTCP6()
+	// A kernel may lack either protocol.
+	ipv4, _ := fs.NetTCP()  //nolint:staticcheck // netlink is faster, but this runs once
+	ipv6, _ := fs.NetTCP6() //nolint:staticcheck // as above
 	for _, socket := range append(ipv4, ipv6...) {
 		if socket.St == listening && socket.LocalPort == port {
 			return true
