@@ -182,7 +182,7 @@ func TestPodFlags(t *testing.T) {
 		}
 	}
 	values := map[string]string{"fail-on": "warn", "fail-on-regression": "20%", "max-footprint": "1GiB"}
-	alsoAccepted := map[string][]string{"manifests": {"fail-on", "precondition"}}
+	alsoAccepted := map[string][]string{"check": {"rehearse"}, "manifests": {"fail-on", "precondition"}}
 	for _, line := range []string{"check", "manifests"} {
 		reject := func(want string, args ...string) {
 			t.Helper()
