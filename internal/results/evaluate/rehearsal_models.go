@@ -45,14 +45,13 @@ func RehearsalGaps(run *results.Run) []measure.Gap {
 // secondsShortOfCPU returns for how long saturated CPUs may have slowed a copy down. They have not while a volume that served
 // the copy ran at its full speed.
 func secondsShortOfCPU(run *results.Run, p measure.Phase) (seconds float64) {
-	const fullSpeed = 0.85 // of the measured throughput, which varies from second to second
 	r := run.Rehearsal
 	speeds := rehearsedSpeeds(run)
 	for second := max(0, int(p.From)); second <= int(p.To) && second < len(r.Acks); second++ {
 		var cpusSaturated, volumeSaturated bool
 		for server, load := range loadsDuring(r, []int{second}) {
 			cpusSaturated = cpusSaturated || cpuPressure(load) >= 1
-			volumeSaturated = volumeSaturated || server != r.Target && speeds[server].used(load) >= fullSpeed
+			volumeSaturated = volumeSaturated || server != r.Target && speeds[server].isSaturatedBy(load)
 		}
 		if cpusSaturated && !volumeSaturated {
 			seconds++

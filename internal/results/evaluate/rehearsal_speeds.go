@@ -17,14 +17,20 @@ type HostSpeed struct {
 	Reads, Writes float64
 	// Sends is the speed at which it can serve a copy, which its volume or its network limits.
 	Sends float64
+	// readsAtLeast reports that the check did not find the limit of the reads, as when its CPUs were the limit.
+	readsAtLeast bool
 }
 
 // HostSpeeds returns the speed of the host of each volume.
 func HostSpeeds(check *results.Check, links []measure.Link) (speeds []HostSpeed) {
 	for server, v := range check.Volumes {
 		writes := CapacityOf(&v.Recording, metrics.WriteThroughput).Value
-		reads := cmp.Or(CapacityOf(&v.Recording, metrics.ReadThroughput).Value, writes)
-		speeds = append(speeds, HostSpeed{reads, writes, min(reads, fastestLinkFrom(links, server))})
+		measured := CapacityOf(&v.Recording, metrics.ReadThroughput)
+		reads := cmp.Or(measured.Value, writes)
+		speeds = append(speeds, HostSpeed{
+			Reads: reads, Writes: writes, Sends: min(reads, fastestLinkFrom(links, server)),
+			readsAtLeast: measured.AtLeast || measured.Value == 0,
+		})
 	}
 	return speeds
 }
@@ -54,6 +60,12 @@ func (s HostSpeed) used(load measure.HostSecond) float64 {
 		return 0
 	}
 	return load.Read/s.Reads + load.Written/s.Writes
+}
+
+// isSaturatedBy reports whether a load is known to take the full speed of the volume.
+func (s HostSpeed) isSaturatedBy(load measure.HostSecond) bool {
+	const fullSpeed = 0.85 // of the measured throughput, which varies from second to second
+	return !s.readsAtLeast && s.used(load) >= fullSpeed
 }
 
 // alikeFactor is the factor by which the measured speeds of equal hosts may differ.

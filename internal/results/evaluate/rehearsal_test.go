@@ -186,3 +186,13 @@ func TestCauseOfASlowAck(t *testing.T) {
 		}
 	}
 }
+
+// A check on busy CPUs measures too low a speed, and reaching that must not excuse the CPUs of its rehearsal.
+func TestLowerBoundShowsNoSaturatedVolume(t *testing.T) {
+	for _, atLeast := range []bool{false, true} {
+		speed := HostSpeed{Reads: 70e6, Writes: 70e6, readsAtLeast: atLeast}
+		if got := speed.isSaturatedBy(measure.HostSecond{Read: 70e6}); got == atLeast {
+			t.Errorf("with a lower bound %v, saturated is %v", atLeast, got)
+		}
+	}
+}
