@@ -158,8 +158,8 @@ func slowWriteOnBusyCPUs(t *testing.T) string {
 func TestMarginDecidesNoVerdict(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]results.Status{
-		"--streams 12 --consumers 12 --rate 1 --stream-config max_age=30d": results.Pass, // acks wait 1.6 s during a replacement
-		"--streams 40 --consumers 40 --rate 200 --size 8KiB --stored 2GB":  results.Warn, // and here between 2 and 5 s
+		"--streams 12 --consumers 12 --rate 10 --stream-config max_age=30d": results.Pass, // acks wait 1.6 s during a replacement
+		"--streams 40 --consumers 40 --rate 200 --size 8KiB --stored 2GB":   results.Warn, // and here between 2 and 5 s
 	} {
 		flags += " --volume-type gp3 --volume-size 100GiB"
 		r, code := planWith(t, flags)
@@ -227,10 +227,10 @@ func TestStoreThatItsAgeLimitsGrowsWithTheRate(t *testing.T) {
 
 func TestGrowthCountsTheMemory(t *testing.T) {
 	t.Parallel()
-	const memory = "--memory-limit 2GiB --gomemlimit 1536MiB --fail-on warn "
-	grown := ask(t, "plan", savedRun("check"), memory+"--stored 1GiB --growth 10%")
+	const memory = "--memory-limit 768MiB --gomemlimit 576MiB --fail-on warn "
+	grown := ask(t, "plan", savedRun("check"), memory+"--stored 512MiB --growth 15%")
 	last := grown.Forecast.ByMonth[12]
-	direct := ask(t, "plan", savedRun("check"), memory+fmt.Sprintf("--rate %.0f --stored %.0f", last.Rate, grown.Forecast.Factor()*(1<<30)))
+	direct := ask(t, "plan", savedRun("check"), memory+fmt.Sprintf("--rate %.0f --stored %.0f", last.Rate, grown.Forecast.Factor()*(512<<20)))
 	if grown.code != command.ExitFail || last.Verdict != results.Fail || direct.Verdict != results.Fail {
 		t.Errorf("exit code %d, with %v in month 12 and %v for that load", grown.code, last.Verdict, direct.Verdict)
 	}
@@ -241,11 +241,11 @@ func TestGrowthCountsTheMemory(t *testing.T) {
 
 func TestKnowingLessNeverLowersTheMemory(t *testing.T) {
 	t.Parallel()
-	const memory = "--memory-limit 3GiB --gomemlimit 2300MiB"
+	const memory = "--memory-limit 768MiB --gomemlimit 576MiB"
 	withSize := func(run *results.Run) { run.Workload.Streams[0].Stored = 8 << 30 }
 	strong := ask(t, "report", editedRun(t, "check", withSize), memory)
 	weak := ask(t, "report", editedRun(t, "corpus/cpu-quota", withSize), memory) // its throughput is a lower bound
-	if strong.code != command.ExitFail || weak.code != command.ExitInconclusive || weak.Recovery.Memory.Catchup != strong.Recovery.Memory.Catchup {
+	if strong.code != command.ExitFail || weak.code != command.ExitFail || weak.Recovery.Memory.Catchup != strong.Recovery.Memory.Catchup {
 		t.Errorf("a strong machine exits %d with %+v, and a weak one %d with %+v", strong.code, strong.Recovery.Memory, weak.code, weak.Recovery.Memory)
 	}
 
@@ -261,7 +261,7 @@ func TestKnowingLessNeverLowersTheMemory(t *testing.T) {
 func TestMemoryRuleIsTheSameForR1(t *testing.T) {
 	t.Parallel()
 	for _, replicas := range []string{"1", "3"} {
-		if r, code := planWith(t, "--streams 200 --consumers 200 --memory-limit 64MiB --replicas "+replicas); code != command.ExitFail {
+		if r, code := planWith(t, "--streams 200 --consumers 200 --stored 20GB --memory-limit 64MiB --replicas "+replicas); code != command.ExitFail {
 			t.Errorf("R%s: %v with exit code %d, want 3", replicas, r.Status, code)
 		}
 	}
@@ -272,12 +272,13 @@ func TestReportTakesTheMemory(t *testing.T) {
 	t.Parallel()
 	file := editedRun(t, "check", func(run *results.Run) { run.Workload.Streams[0].Stored = 40 << 30 })
 	for flags, want := range map[string]results.Status{
-		"--memory-limit 64GiB":                  results.Pass,
-		"--memory-limit 8GiB --gomemlimit 6GiB": results.Pass,
-		"--memory-limit 8GiB":                   results.Warn,
-		"--memory-limit 8GiB --gomemlimit 8GiB": results.Warn, // it is too close to the limit to have an effect
-		"--gomemlimit 16MiB":                    results.Warn,
-		"--memory-limit 4GiB --gomemlimit 3GiB": results.Fail,
+		"--memory-limit 64GiB":                      results.Pass,
+		"--memory-limit 8GiB --gomemlimit 6GiB":     results.Pass,
+		"--memory-limit 8GiB":                       results.Warn,
+		"--memory-limit 8GiB --gomemlimit 8GiB":     results.Warn, // it is too close to the limit to have an effect
+		"--gomemlimit 16MiB":                        results.Warn,
+		"--memory-limit 2GiB --gomemlimit 1536MiB":  results.Warn,
+		"--memory-limit 512MiB --gomemlimit 384MiB": results.Fail,
 	} {
 		rewritten := filepath.Join(t.TempDir(), "rewritten.json")
 		reported := ask(t, "report", file, flags+" -o "+rewritten)
@@ -300,10 +301,10 @@ func TestReportTakesTheMemory(t *testing.T) {
 // Streams of unknown size ran as large ones, so their waits say nothing about small ones.
 func TestSmallStoreLiftsTheWorstCaseOfAnUnknownSize(t *testing.T) {
 	plan := []string{"plan", inRepository("docs/samples/check.json.zst"), "--instance-type", "t3.micro", "--threshold", "writeback_wait<60s"}
-	if large := judgementOf(t, plan...); large.Verdict != results.Fail {
-		t.Errorf("with streams of unknown size, got %v, want a failure", large.Verdict)
+	if large := judgementOf(t, plan...); !strings.Contains(large.Cause, "old blocks") {
+		t.Errorf("with streams of unknown size, got %v for %q, want a problem of a replacement", large.Verdict, large.Cause)
 	}
-	if small := judgementOf(t, append(plan, "--stored", "20MiB")...); small.code != 0 {
+	if small := judgementOf(t, append(plan, "--stored", "20MiB")...); small.code != 0 || strings.Contains(small.Cause, "old blocks") {
 		t.Errorf("with 20 MiB stored, got %v: %s", small.Verdict, small.Cause)
 	}
 }

@@ -72,7 +72,12 @@ func generateCluster(seed int) generatedCluster {
 // forEachCluster runs a property on a seeded sample of clusters, and on more of them in CI.
 func forEachCluster(t *testing.T, property func(t *testing.T, c generatedCluster)) {
 	t.Helper()
-	clusters := 20
+	forClusters(t, 20, property)
+}
+
+// forClusters is forEachCluster with a size of the sample.
+func forClusters(t *testing.T, clusters int, property func(t *testing.T, c generatedCluster)) {
+	t.Helper()
 	if os.Getenv("CI") != "" {
 		clusters = 80
 	}
@@ -270,8 +275,9 @@ func (c generatedCluster) following(t *testing.T, fix string) generatedCluster {
 
 // The next check of a volume may spend credit that this one did not, and measures for longer if a threshold is close.
 func TestFixGetsWhatItPromises(t *testing.T) {
+	const clusters = 60 // few have both a failure and a warning
 	var usable, passing int
-	forEachCluster(t, func(t *testing.T, c generatedCluster) {
+	forClusters(t, clusters, func(t *testing.T, c generatedCluster) {
 		c.SlowWrite = time.Millisecond // no figure removes that
 		c.Seconds = 30
 		checked := judgementOf(t, "report", c.check(t))

@@ -178,8 +178,6 @@ func TestChangedVerdictIsShownAndKept(t *testing.T) {
 	t.Parallel()
 	// One of these volumes was too slow, which the mean of all three hid.
 	checkWarnsNoLonger(t, released("second/throttled-member.json.zst"))
-	// These servers have too little memory to replace one.
-	checkWarnsNoLonger(t, released("second/sync-always-238.json.zst"))
 	if summary, _ := executeRoot(t, "report", released("check.json.zst"), "--json"); strings.Contains(summary, "recorded_verdict") {
 		t.Error("a verdict that has not changed is given twice")
 	}

@@ -58,8 +58,10 @@ func TestWhatIf(t *testing.T) {
 		// The model has only a worst case for a sync mode that has not run.
 		{"capacity", "--rate 3k --sync always", command.ExitInconclusive, "a volume with 19,400 IOPS"},
 		// Acks wait 3.8 s during a replacement. That run is older than the built-in threshold on the wait.
-		{"capacity", "--streams 32 --threshold replacement_wait<2s", command.ExitFail, "replacement_wait"},
-		{"capacity", "--streams 32 --threshold replacement_wait<10s --consumers 32", command.ExitPass, "acks wait up to"},
+		{"capacity", "--streams 32 --threshold replacement_wait<2s", command.ExitPass, "may not meet your threshold replacement_wait"},
+		{"capacity", "--streams 32 --threshold replacement_wait<2s --fail-on warn", command.ExitFail, "replacement_wait"},
+		{"capacity", "--streams 32 --threshold replacement_wait<500ms", command.ExitFail, "does not meet your threshold"},
+		{"capacity", "--streams 32 --threshold replacement_wait<10s --consumers 32", command.ExitPass, "acks wait"},
 		{"capacity", "--stored 1TiB", command.ExitFail, "too little free space"},
 		{"capacity", "--stored 1GB --memory-limit 512MiB", command.ExitFail, "too little memory"},
 		{"capacity", "--memory-limit 256MiB", command.ExitInconclusive, "--stored"},

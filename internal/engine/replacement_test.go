@@ -31,8 +31,8 @@ func volumeWith(throughput float64) fakeVolume {
 
 func TestVerdictCoversAReplacement(t *testing.T) {
 	const large = "stored: 8GB"
-	slowLoads := volumeWith(400e6)
-	slowLoads.change = func(_ runner.ProbeStep, values map[metrics.Metric]float64) { values[metrics.CatchupBlockLoad] = 6 }
+	slowWrites := volumeWith(400e6)
+	slowWrites.change = func(_ runner.ProbeStep, values map[metrics.Metric]float64) { values[metrics.CatchupBlockWrite] = 6 }
 	for name, tt := range map[string]struct {
 		volume              fakeVolume
 		workload, threshold string
@@ -44,12 +44,13 @@ func TestVerdictCoversAReplacement(t *testing.T) {
 		"one replica":                 {volume: gp3Volume(), workload: manyStreams("", large+", replicas: 1"), want: results.Pass},
 		"gp3":                         {gp3Volume(), manyStreams("", large), "", results.Warn, "replacement_wait"},
 		"gp3 without a size":          {gp3Volume(), manyStreams("", ""), "", results.Warn, "replacement_wait"},
-		"60 MB/s":                     {volumeWith(60e6), manyStreams("", large), "", results.Fail, "replacement_wait"},
+		"60 MB/s":                     {volumeWith(60e6), manyStreams("", large), "writeback_wait<60s", results.Warn, "replacement_wait"},
+		"25 MB/s": {volumeWith(25e6), manyStreams("", large), "writeback_wait<60s", results.Fail, "replacement_wait"},
 		"an accepted wait":            {volumeWith(110e6), manyStreams("", large), "replacement_wait<10s", results.Pass, ""},
 		"300 MB/s":                    {volume: volumeWith(300e6), workload: manyStreams("", large), want: results.Pass},
-		"worse than the model":        {slowLoads, manyStreams("", large), "", results.Fail, "replacement_wait"},
+		"worse than the model":        {slowWrites, manyStreams("", large), "", results.Warn, "replacement_wait"},
 		"the user's time":             {volumeWith(300e6), manyStreams("", large), "replacement_time<10s", results.Fail, "replacement_time"},
-		"too little memory":           {gp3Volume(), manyStreams("memory_limit: 1GiB", large), "", results.Fail, "server-memory"},
+		"too little memory":           {gp3Volume(), manyStreams("memory_limit: 768MiB", large), "", results.Fail, "server-memory"},
 		"no GOMEMLIMIT":               {volumeWith(300e6), manyStreams("memory_limit: 5GiB", large), "", results.Warn, "server-memory"},
 		"GOMEMLIMIT":                  {volumeWith(300e6), manyStreams("memory_limit: 5GiB, gomemlimit: 4GiB", large), "", results.Pass, ""},
 	} {
@@ -84,9 +85,9 @@ func TestNoPassWithoutTheCatchup(t *testing.T) {
 	}
 }
 
-// A server needs 520 MiB, and what it receives in 15 s and with 2 s of saved credit. So a faster volume takes more memory.
+// A server needs 464 MiB, and what it receives in 12 s and with 2 s of saved credit. So a faster volume takes more memory.
 func TestFixForMemoryAllowsForTheFasterVolume(t *testing.T) {
-	run := gp3Volume().check(t, newRequest(t, profiles.Default, manyStreams("memory_limit: 1GiB", "stored: 8GB")))
+	run := gp3Volume().check(t, newRequest(t, profiles.Default, manyStreams("memory_limit: 768MiB", "stored: 8GB")))
 	least, whole := capacity.FixesFor(run, evaluate.Run(run))
 	if pod := capacity.RecoveryOf(run.Whole()).Pod; pod.MemorySettings != least.MemorySettings {
 		t.Errorf("the Helm values %+v differ from the fix %+v", pod, least.MemorySettings)
@@ -97,8 +98,8 @@ func TestFixForMemoryAllowsForTheFasterVolume(t *testing.T) {
 		gibibytes  float64
 		verdict    results.Status
 	}{
-		{least, 0, 2.5, results.Warn},
-		{whole, 301e6, 5.3, results.Pass},
+		{least, 0, 2.1, results.Warn},
+		{whole, 301e6, 4.4, results.Pass},
 	} {
 		fix := tt.fix
 		if fix.Volume != (capacity.Amounts{Throughput: tt.throughput}) || fix.MemoryLimit != math.Floor(tt.gibibytes*(1<<30)) || fix.Verdict != tt.verdict {

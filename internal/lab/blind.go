@@ -117,7 +117,7 @@ func (c setupTrial) measure(ctx context.Context) (result setupResult, _ error) {
 	}
 	result.verdict = verdict.Status
 	result.check = describeCheck(verdict)
-	result.fioP99, err = reuse(c.saveDir, c.name+"-fio", func() (float64, error) { return c.fioP99(ctx) })
+	result.fioP99, err = reuse(c.saveDir, c.name+"-fio", func() (float64, error) { return c.volume.fioFsync(ctx, 0.99) })
 	if err != nil {
 		return result, err
 	}
@@ -126,7 +126,7 @@ func (c setupTrial) measure(ctx context.Context) (result setupResult, _ error) {
 		if err != nil {
 			return result, err
 		}
-		result.runs = append(result.runs, run)
+		result.runs = append(result.runs, run.after(verdict))
 	}
 	if slices.Max(result.runs.outcomes()) == keptPass {
 		return result, nil
@@ -136,9 +136,9 @@ func (c setupTrial) measure(ctx context.Context) (result setupResult, _ error) {
 	return result, err
 }
 
-// fioP99 returns the p99 of fdatasync on the setup's volume, in seconds, as etcd recommends to measure it.
-func (c setup) fioP99(ctx context.Context) (_ float64, err error) {
-	v, err := c.volume.mount(ctx)
+// fioFsync returns a quantile of the latency of fdatasync on a volume, in seconds, as etcd recommends to measure it.
+func (s volumeSpec) fioFsync(ctx context.Context, quantile float64) (_ float64, err error) {
+	v, err := s.mount(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -147,7 +147,7 @@ func (c setup) fioP99(ctx context.Context) (_ float64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return latencies.Quantile(0.99), nil
+	return latencies.Quantile(quantile), nil
 }
 
 // clusterRuns are the repeated runs of a real cluster with one workload and volume.

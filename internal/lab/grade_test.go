@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"storebench/internal/doctor/diagnosis"
+	"storebench/internal/profiles"
+	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/testutil/runtest"
@@ -144,6 +146,35 @@ func TestGradeValues(t *testing.T) {
 	for difference, want := range map[float64]grade{-0.3: wrong, -0.12: pessimistic, -0.09: correct, 0.12: wrong} {
 		if got := gradeThroughput(difference); got != want {
 			t.Errorf("a throughput that differs by %+g: %v, want %v", difference, got, want)
+		}
+	}
+}
+
+func TestWarningMustAnnounceARoughReplacement(t *testing.T) {
+	wait := func(seconds float64) evaluate.Finding {
+		threshold := &profiles.Threshold{Metric: metrics.ReplacementWait}
+		return evaluate.Finding{Rule: evaluate.RuleThreshold, Threshold: threshold, Outcome: evaluate.Warned, Value: &seconds}
+	}
+	memory := evaluate.Finding{Rule: evaluate.RuleMemory, Outcome: evaluate.Warned}
+	timedOut := rehearsed{Outcome: lostPublishes, Replacement: &replaced{TimedOut: true}}
+	killed := rehearsed{Outcome: keptNone, Replacement: &replaced{}, Killed: true}
+	lostLeader := rehearsed{Outcome: lostPublishes, Replacement: &replaced{TimedOut: true, LostLeader: true}}
+	lostEarlier := rehearsed{Outcome: lostPublishes, BeforeReplacement: lostPublishes, Replacement: &replaced{TimedOut: true}}
+	for name, tt := range map[string]struct {
+		warning evaluate.Finding
+		real    rehearsed
+		want    grade
+	}{
+		"announced timeouts":   {wait(6), timedOut, correct},
+		"unannounced timeouts": {wait(3), timedOut, wrong},
+		"an announced kill":    {memory, killed, correct},
+		"an unannounced kill":  {wait(6), killed, wrong},
+		"a lost leader":        {wait(6), lostLeader, wrong},
+		"an earlier loss":      {wait(6), lostEarlier, wrong},
+	} {
+		verdict := evaluate.Verdict{Status: results.Warn, Findings: []evaluate.Finding{tt.warning}}
+		if got := gradePromise(verdict.Status, tt.real.after(verdict).Outcome); got != tt.want {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}
 }

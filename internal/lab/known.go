@@ -24,10 +24,6 @@ const (
 	waitReason    = "The model has the wait behind the worst burst of writeback. Real pauses took up to half of it."
 	controlReason = "With two CPUs, acks take over 1 s on unthrottled volumes too."
 
-	replacementReason = "The model has the longest wait of a replacement. Real waits vary widely, and a short copy rarely meets that one."
-
-	untestedReplacementReason = "The wait during a replacement is near or above 5 s. No real replacement has confirmed that."
-
 	stealReason = "The fsync p99 exceeded 10 ms while the hypervisor took 10% to 35% of the CPU time."
 
 	worstPlacementReason = "The model has the most streams of each group that a server can get, and a margin. A real server has fewer."
@@ -50,9 +46,6 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"verdicts", "read 25 ms", needlessWarning, fsyncTailReason},
 	{"verdicts", "gp3, btrfs", needlessWarning, stealReason},
 	{"verdicts", "gp3, quota of 1 CPU", needlessWarning, stealReason},
-	{"verdicts", "30 MB/s, 200 msg/s of 16 KiB", undecided, untestedReplacementReason},
-	{"verdicts", "30 MB/s, 375 msg/s of 16 KiB", falseFail, untestedReplacementReason},
-	{"verdicts", "read 300 ms", falseFail, untestedReplacementReason},
 
 	{"calibration", "ext4, " + gp3Prefix + "125MB/s: 1 × stream, R1, 1 consumers, 167 msg/s of 128KiB",
 		falseFail, syncReason},
@@ -81,19 +74,12 @@ var knownWrongPredictions = []knownWrongPrediction{
 	{"calibration", "ext4, " + gp3Prefix + "250MB/s, short queue: 16 × stream, 16 consumers, 170 msg/s of 128KiB",
 		discarded, controlReason},
 
-	{"recheck", "2: ext4, bandwidth 64MB/s, short queue: 27 × stream, 27 consumers, 143 msg/s of 16KiB", falseFail, replacementReason},
-	{"recheck", "8: ext4, iops 308, short queue: 200 × stream, 239 msg/s of 128B", falseFail, untestedReplacementReason},
 	{"recheck", "18: xfs, bandwidth 24MB/s, short queue: 2 × stream, R1, 2 consumers, 18 msg/s of 512KiB, encrypted",
 		falseFail, syncReason},
 	{"recheck", "26: xfs, " + gp3Prefix + "150MB/s: 14 × stream, R1, 14 consumers, 209 msg/s of 256KiB", undecided,
 		"The load uses 75% of the throughput, and 81% at the low end of its rates. The threshold is 80%."},
 	{"recheck", "27: btrfs, " + gp3Prefix + "150MB/s: 31 × stream, R1, 31 consumers, 208 msg/s of 256KiB", falseFail,
 		"The load uses 77% of the throughput, and its block writes and periodic sync are near their failure thresholds."},
-
-	{"replacements", "2: 64 MB/s: 30 × stream, 30 consumers, 4 msg/s of 256KiB, 900MB stored, encrypted", falseFail, replacementReason},
-	{"replacements", "6: 86 MB/s: 33 × stream, 33 consumers, 193 msg/s of 16KiB, 1305MB stored", falseFail, replacementReason},
-	{"replacements", "11: 45 MB/s: 12 × stream, 12 consumers, 9 msg/s of 128KiB, 689MB stored, encrypted, short queue, one pool",
-		falseFail, replacementReason},
 
 	{"cells", "7: btrfs, " + gp3Prefix + "175MB/s, no writeback throttling: 5 × stream, 5 consumers, 37 msg/s of 512KiB",
 		discarded, controlReason},

@@ -58,7 +58,7 @@ func newRootCmd() *cobra.Command {
 
 	root.AddCommand(
 		newFioCmd(r), newThroughputCmd(r), newBenchCmd(r), newGateCmd(r), newNightsCmd(r), newVerdictsCmd(r),
-		newCalibrationCmd(r), newBlindCmd(r), newRecheckCmd(r),
+		newCalibrationCmd(r), newBlindCmd(r), newOrdinaryCmd(r), newRecheckCmd(r),
 		newStartupCmd(r), newDemandCmd(r), newPlacementCmd(r), newRandomReadsCmd(r),
 		newRequirementsCmd(r), newStacksCmd(r), newPlansCmd(r), newClusterCmd(r), newRunningCmd(r), newDoctorCmd(r),
 		newPoolsCmd(r), newRecoveryCmd(r), newReplacementsCmd(r), newWhatIfCmd(r), newPowercutCmd(r), newFuzzCmd(r),

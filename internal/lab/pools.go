@@ -119,6 +119,6 @@ func (c poolCase) compare(ctx context.Context, r *runner, t trial, saveDir strin
 		}
 	}
 	observed += fmt.Sprintf(". Real: %s.", real)
-	grade := min(gradeStatus(verdict.Status, c.want), gradePromise(verdict.Status, real.Outcome), correctIf(hasRightLimit))
+	grade := min(gradeStatus(verdict.Status, c.want), gradePromise(verdict.Status, real.after(verdict).Outcome), correctIf(hasRightLimit))
 	return observation{observed, grade}, t.save(file, saveDir)
 }

@@ -11,9 +11,6 @@ import (
 	"storebench/internal/profiles/workload"
 )
 
-// maxReplacedStreams is the most streams whose old blocks fit into the memory of three simulated volumes.
-const maxReplacedStreams = 100
-
 // newRecheckCmd returns the experiment that grades today's verdicts by what real clusters did in the blind tests.
 func newRecheckCmd(r *runner) *cobra.Command {
 	const short = "Check the cases of the blind tests again, against their recorded real outcomes (root; 40 min)"
@@ -23,20 +20,7 @@ func newRecheckCmd(r *runner) *cobra.Command {
 			c := setup{volume: recorded.volume, shape: recorded.shape}
 			run := func(ctx context.Context, t trial) (observation, error) {
 				verdict, err := setupTrial{c, t, r, saveDir}.check(ctx)
-				if err != nil {
-					return observation{}, err
-				}
-				observed := describeCheck(verdict)
-				if recorded.real > keptWarn || !failsOnlyForReplacement(verdict) {
-					return observation{observed, gradePromise(verdict.Status, recorded.real)}, nil
-				}
-				// The recorded runs replaced no server.
-				if c.shape.streams > maxReplacedStreams {
-					return observation{observed + ". Too many streams for a real replacement", falseFail}, nil
-				}
-				real, err := worstReplacementOf(c).deployment().observe(ctx, r, t, saveDir, "rehearsed")
-				observed += ". Rehearsal: " + real.String()
-				return observation{observed, gradePromise(verdict.Status, max(recorded.real, real.Outcome))}, err
+				return observation{describeCheck(verdict), gradePromise(verdict.Status, recorded.real)}, err
 			}
 			cases = append(cases, testCase{fmt.Sprintf("%d: %s", i+1, c), "real servers " + recorded.real.String(), run})
 		}

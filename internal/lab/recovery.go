@@ -55,7 +55,7 @@ func (c replacementCase) deployment() deployment {
 // prediction is what the model says of a replacement.
 type prediction struct {
 	workload.Replacement
-	memory workload.MemoryLimits
+	memory workload.MemoryRange
 }
 
 // predict returns the prediction for the nominal throughput of the disks.
@@ -71,8 +71,9 @@ func (c replacementCase) predict() prediction {
 }
 
 func (p prediction) String() string {
-	return fmt.Sprintf("wait %.2f s, %.1f s, memory %.0f MiB with GOMEMLIMIT and %.0f MiB without",
-		p.Wait, p.Seconds, p.memory.WithGoMemLimit/(1<<20), p.memory.WithoutGoMemLimit/(1<<20))
+	return fmt.Sprintf("wait %.2f to %.2f s, %.1f s, memory %s with GOMEMLIMIT and %s without", p.LowWait, p.Wait, p.Seconds,
+		evaluate.FormatMemoryRange(p.memory.Low.WithGoMemLimit, p.memory.WithGoMemLimit),
+		evaluate.FormatMemoryRange(p.memory.Low.WithoutGoMemLimit, p.memory.WithoutGoMemLimit))
 }
 
 // compare grades the verdict that the models alone give by what real servers do.
@@ -88,7 +89,7 @@ func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDi
 		observed += fmt.Sprintf("; %s", prediction{*recovery.Replacement, recovery.Memory.Catchup})
 	}
 	observed += fmt.Sprintf(". Real: %s. With the rehearsal: %s.", real, evaluate.OfCheck(file.Check).Verdict.Status)
-	return observation{observed, gradePromise(verdict.Status, real.Outcome)}, t.save(file, saveDir)
+	return observation{observed, gradePromise(verdict.Status, real.after(verdict).Outcome)}, t.save(file, saveDir)
 }
 
 // lightStreams returns streams with one consumer each that hold some MB in all, under a light load of large messages.

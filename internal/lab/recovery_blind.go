@@ -9,13 +9,10 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"slices"
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
-	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
 
@@ -25,27 +22,27 @@ const replacementSeed = 20270108
 // replacementAim is the kind of a generated case.
 type replacementAim struct {
 	want results.Status
-	// minWait and maxWait bound the predicted wait, in seconds. The throughput of the volumes follows from it.
+	// minWait and maxWait bound the high end of the predicted wait, in seconds. The throughput of the volumes follows from it.
 	minWait, maxWait float64
-	// memory is the servers' limit as a fraction of the predicted need with GOMEMLIMIT, or 0 for no limit.
+	// memory is the servers' limit as a fraction of the high end of their need with GOMEMLIMIT, or 0 for no limit.
 	memory float64
 	pooled bool
 }
 
-// replacementAims expect trouble in half of the cases. A limit of all the predicted memory tests that the prediction is
-// not too low, and one of half of it that it is within a factor of 2.
+// replacementAims expect trouble in half of the cases. Their memory limits test the high end of the predicted
+// range, and a little less than its low end.
 var replacementAims = []replacementAim{
 	{want: results.Pass, minWait: 0.8, maxWait: 1.6, memory: 1},
-	{want: results.Fail, minWait: 6, maxWait: 12},
-	{want: results.Fail, minWait: 0.8, maxWait: 1.6, memory: 0.5},
+	{want: results.Warn, minWait: 6, maxWait: 12},
+	{want: results.Fail, minWait: 0.8, maxWait: 1.6, memory: 0.4},
 	{want: results.Warn, minWait: 2.4, maxWait: 4.2},
 	{want: results.Pass, minWait: 0.8, maxWait: 1.6},
-	{want: results.Fail, minWait: 6, maxWait: 12},
+	{want: results.Warn, minWait: 6, maxWait: 12},
 	{want: results.Warn, minWait: 2.4, maxWait: 4.2, memory: 1},
-	{want: results.Fail, minWait: 2.4, maxWait: 4.2, memory: 0.5},
+	{want: results.Fail, minWait: 2.4, maxWait: 4.2, memory: 0.4},
 	{want: results.Pass, minWait: 0.8, maxWait: 1.6, memory: 1},
-	{want: results.Fail, minWait: 6, maxWait: 12},
-	{want: results.Fail, minWait: 6, maxWait: 12, pooled: true},
+	{want: results.Warn, minWait: 6, maxWait: 12},
+	{want: results.Warn, minWait: 6, maxWait: 12, pooled: true},
 	{want: results.Warn, minWait: 2.4, maxWait: 4.2, pooled: true},
 }
 
@@ -90,17 +87,4 @@ func newReplacementsCmd(r *runner) *cobra.Command {
 	cmd.Flags().Uint64Var(&seed, "seed", replacementSeed, "generate the setups with seed `N`; a blind test needs a new one")
 	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`")
 	return cmd
-}
-
-// failsOnlyForReplacement reports whether a verdict would exit 0 without its threshold on the wait during a replacement.
-func failsOnlyForReplacement(v evaluate.Verdict) bool {
-	failed := v.With(evaluate.Failed)
-	return len(failed) > 0 && !slices.ContainsFunc(failed, func(f evaluate.Finding) bool { return f.Metric() != metrics.ReplacementWait })
-}
-
-// worstReplacementOf returns the replacement that shows whether a FAIL of a setup with streams of unknown size is right.
-func worstReplacementOf(s setup) replacementCase {
-	const leastBytes, bytesPerStream = 600e6, 30e6 // several blocks
-	s.shape.stored = units.Size(max(leastBytes, bytesPerStream*s.shape.streams))
-	return replacementCase{shape: s.shape, volume: s.volume}
 }

@@ -42,13 +42,18 @@ type deployment struct {
 	pooled   bool
 }
 
-// check checks the volumes of d together.
-func (d deployment) check(ctx context.Context, r *runner, t trial, flags ...string) (_ results.File, err error) {
+// profileFlags returns the flags that select the workload of d.
+func (d deployment) profileFlags(t trial) ([]string, error) {
 	text, err := workloadYAML(d.workload)
 	if err != nil {
-		return results.File{}, err
+		return nil, err
 	}
-	args, err := t.profileFlags(text)
+	return t.profileFlags(text)
+}
+
+// check checks the volumes of d together.
+func (d deployment) check(ctx context.Context, r *runner, t trial, flags ...string) (_ results.File, err error) {
+	args, err := d.profileFlags(t)
 	if err != nil {
 		return results.File{}, err
 	}
@@ -103,6 +108,28 @@ type rehearsed struct {
 	// CPUBusy is the utilization of the machine's CPUs in the first phase with that outcome.
 	CPUBusy float64
 	Phases  []string // describes each
+	// BeforeReplacement is the Outcome without that phase, and Replacement is nil unless the rehearsal got as far.
+	BeforeReplacement outcome
+	Replacement       *replaced
+	// Killed reports that a server was killed for its memory, in any phase.
+	Killed bool
+}
+
+// replaced is what happened while a server was replaced.
+type replaced struct{ TimedOut, LostLeader, Unfinished bool }
+
+// after returns r as it counts for a verdict. A WARN allows timeouts or a kill during a replacement, if it has announced them.
+func (r rehearsed) after(v evaluate.Verdict) rehearsed {
+	p := r.Replacement
+	if v.Status != results.Warn || p == nil || p.LostLeader || p.Unfinished || !p.TimedOut && !r.Killed {
+		return r
+	}
+	announcesKill := v.Has(evaluate.RuleMemory)
+	announcesTimeouts := announcesKill || slices.ContainsFunc(v.Problems(), evaluate.Finding.MayTimeOut)
+	if r.Killed && announcesKill || !r.Killed && announcesTimeouts {
+		r.Outcome = max(keptWarn, r.BeforeReplacement)
+	}
+	return r
 }
 
 func (r rehearsed) String() string {
@@ -117,6 +144,11 @@ func observeRehearsal(run *results.Run) (real rehearsed, _ error) {
 	}
 	for i, p := range r.Phases {
 		busy := meanCPUBusy(r.Hosts[0].During(p.From, p.To))
+		if p.Name == measure.ReplacePhase {
+			real.BeforeReplacement = real.Outcome
+			unfinished := p.OutOfMemory == nil && evaluate.JudgeReplicas(r).IsProblem()
+			real.Replacement = &replaced{TimedOut: p.Acks.Lost() > 0, LostLeader: p.LeadersLost > 0, Unfinished: unfinished}
+		}
 		if o := outcomeOfPhase(run, p); o > real.Outcome || i == 0 {
 			real.Outcome = o
 			real.CPUBusy = busy
@@ -125,8 +157,9 @@ func observeRehearsal(run *results.Run) (real rehearsed, _ error) {
 			real.MaxAck = max(real.MaxAck, p.Acks.Max())
 		}
 		memory, _ := r.PeakMemory(p)
-		real.Phases = append(real.Phases, fmt.Sprintf("%s: max ack %.2f s, %d lost, %.1f s, memory %d MiB, CPUs %.0f%%",
-			p.Name, p.Acks.Max(), p.Acks.Lost(), p.Took, memory>>20, 100*busy))
+		real.Killed = p.OutOfMemory != nil // which ends the rehearsal
+		real.Phases = append(real.Phases, fmt.Sprintf("%s: max ack %.2f s, %d lost, %d leaders lost, %.1f s, memory %d MiB, CPUs %.0f%%",
+			p.Name, p.Acks.Max(), p.Acks.Lost(), p.LeadersLost, p.Took, memory>>20, 100*busy))
 	}
 	if evaluate.JudgeReplicas(r).IsProblem() {
 		real.Outcome = max(real.Outcome, keptNone)

@@ -1,9 +1,11 @@
 package probes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"storebench/internal/probes/blocking"
@@ -42,7 +44,8 @@ func (p *Failover) addPhases(info Info) Info {
 	groups := p.stormGroups()
 	info.Metrics = append(info.Metrics, metrics.WriteFullStateSync)
 	info.Footprint = info.Footprint.Plus(raftGroupFootprint(int64(groups)))
-	info.Overhead += upstream.MinElectionTimeout + time.Duration(groups)*raftGroupSetupTime + 2*fullStateDuringSyncTimeout
+	info.Overhead += upstream.MinElectionTimeout + time.Duration(groups)*raftGroupSetupTime
+	info.Overhead += maxSyncRepeatTime + 2*fullStateDuringSyncTimeout
 	info.ParallelIO += min(groups, p.Workload.Server.Semaphore)
 	if groups > 0 {
 		info.Metrics = append(info.Metrics, metrics.Election)
@@ -177,9 +180,36 @@ func scaleTime(d time.Duration, scale float64) time.Duration {
 	return time.Duration(min(float64(d)*scale, float64(maxScaledTime)))
 }
 
+// The kernel sometimes writes back the other streams during a sync, which then takes up to three times as long. So that no
+// verdict rests on such a sample, a sync that is slow enough to matter is repeated.
+const (
+	slowSyncTime      = 1500 * time.Millisecond
+	slowSyncSamples   = 3
+	maxSyncRepeatTime = 20 * time.Second // no sample starts after it
+)
+
 // measureFullStateDuringSync times WriteFullState during the periodic sync of the busiest stream. On a server the two
 // timers rarely coincide, but when they do, the stream is blocked for up to this latency.
 func measureFullStateDuringSync(ctx context.Context, env *Env, e *emulator.Emulator) (measure.Round, error) {
+	return medianOfSlowSyncs(func() (measure.Round, error) { return sampleFullStateDuringSync(ctx, env, e) })
+}
+
+// medianOfSlowSyncs returns the first sample if that is fast, and otherwise the median of several. Of two, that is the faster.
+func medianOfSlowSyncs(sample func() (measure.Round, error)) (measure.Round, error) {
+	var samples measure.Rounds
+	for start := time.Now(); len(samples) < slowSyncSamples && time.Since(start) < maxSyncRepeatTime; {
+		round, err := sample()
+		if err != nil || samples == nil && round.Elapsed < slowSyncTime.Seconds() {
+			return round, err
+		}
+		samples = append(samples, round)
+	}
+	slices.SortFunc(samples, func(a, b measure.Round) int { return cmp.Compare(a.Elapsed, b.Elapsed) })
+	return samples[(len(samples)-1)/2], nil
+}
+
+// sampleFullStateDuringSync fills the page cache of the busiest stream, and times one sync.
+func sampleFullStateDuringSync(ctx context.Context, env *Env, e *emulator.Emulator) (measure.Round, error) {
 	filling, cancelFilling := context.WithTimeoutCause(ctx, fullStateDuringSyncTimeout, ErrAborted)
 	defer cancelFilling()
 	store, err := e.DirtyBusiestStore(filling)

@@ -51,7 +51,7 @@ func checkParts(t *testing.T, r report.Report, load, replace page.CheckResult) {
 
 func TestMemoryMarksNoVolume(t *testing.T) {
 	fast := runtest.Volume{Alone: ampleRates}
-	r := checkreport.Of(limitMemory(runtest.Together(t, fast, fast, fast), 64<<20))
+	r := checkreport.Of(limitMemory(runtest.Together(t, fast, fast, fast), 16<<20))
 	checkVerdict(t, r)
 	if r.Status != "fail" {
 		t.Fatalf("the verdict is %s", r.Status)
@@ -71,11 +71,12 @@ func TestAnswerHasTwoParts(t *testing.T) {
 		check         *results.Check
 		load, replace page.CheckResult
 	}{
-		"a pass":             {gp3Run(t, 4).Whole(), page.Passed, page.Passed},
-		"too few IOPS":       {completeRun(t, 150, 500e6).Whole(), page.Failed, page.Passed},
-		"a slow replacement": {gp3Run(t, 32).Whole(), page.Passed, page.Failed},
-		"little memory":      {limitMemory(gp3Run(t, 4).Whole(), 512<<20), page.Passed, page.Failed},
-		"hardly any memory":  {limitMemory(gp3Run(t, 4).Whole(), 64<<20), page.Failed, page.Failed},
+		"a pass":                  {gp3Run(t, 4).Whole(), page.Passed, page.Passed},
+		"too few IOPS":            {completeRun(t, 150, 500e6).Whole(), page.Failed, page.Passed},
+		"a slow replacement":      {gp3Run(t, 32).Whole(), page.Passed, page.Warned},
+		"memory within the range": {limitMemory(gp3Run(t, 4).Whole(), 1536<<20), page.Passed, page.Warned},
+		"little memory":           {limitMemory(gp3Run(t, 4).Whole(), 512<<20), page.Passed, page.Failed},
+		"hardly any memory":       {limitMemory(gp3Run(t, 4).Whole(), 64<<20), page.Failed, page.Failed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := checkreport.Of(tt.check)

@@ -34,10 +34,10 @@ func TestSituationsExplainAReplacement(t *testing.T) {
 		t.Errorf("the steady load needs %v of %v bytes/s, want what iostat would show", steady.Needs, steady.Has)
 	}
 	replacement := rows[capacity.Replacement]
-	if want := 62e6 + run.Workload.Catchup().WaitBytes()/2; replacement.Needs < 0.999*want || replacement.Needs > 1.001*want {
+	if want := 62e6 + run.Workload.CatchupWaits(0).Turns.Work/2; replacement.Needs < 0.999*want || replacement.Needs > 1.001*want {
 		t.Errorf("a replacement needs %v bytes/s, want %v for a wait of 2 s", replacement.Needs, want)
 	}
-	checkContains(t, output(t, checkreport.Of(run.Whole()), "text"), "✗ a server is replaced read "+checkreport.FormatAmount(capacity.Replacement, replacement.Needs)+" 125")
+	checkContains(t, output(t, checkreport.Of(run.Whole()), "text"), "! a server is replaced read "+checkreport.FormatAmount(capacity.Replacement, replacement.Needs)+" 125")
 }
 
 // checkBlameIsMarked asserts that the problem of the headline has a row with its mark.

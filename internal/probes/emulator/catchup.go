@@ -2,13 +2,16 @@ package emulator
 
 // This file runs a leader's side of a catch-up beside the load. The emulated streams hold too little for that, so a
 // blockSample stands in for their old blocks. Each stream that is being sent loads one block after another, as
-// runCatchup does in nats-server's jetstream_cluster.go.
+// runCatchup does in nats-server's jetstream_cluster.go. What counts is how long the publishes of the load wait meanwhile.
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,19 +23,21 @@ import (
 )
 
 const (
-	// A stream stops after maxCatchupLoads, and starts no load after CatchupTime. The first loads of all streams
-	// coincide, so they already show the longest wait.
-	maxCatchupLoads = 3
-	CatchupTime     = 2 * time.Second
+	// The streams are sent for at least minCatchupTime and minCatchupLoads, and then for as long as the load is more than
+	// drainedBacklog behind, so that a stream which cannot keep up shows that. No load starts after maxCatchupTime.
+	minCatchupTime  = 3 * time.Second
+	maxCatchupTime  = 10 * time.Second
+	minCatchupLoads = 3
+	drainedBacklog  = 250 * time.Millisecond
 	// CatchupTimeout limits a catch-up. A sample has only the blocks that the volume wrote within maxSampleFillTime.
-	CatchupTimeout = 3*maxSampleFillTime + MaxBacklog
+	CatchupTimeout = maxCatchupTime + 3*maxSampleFillTime + MaxBacklog
 	// catchupMessageSize is large, so that the sample is quick to fill. The reads do not depend on it.
 	catchupMessageSize = 16 << 10
 )
 
 // catchupSpec is the size of the catch-up that an emulator runs. It is zero if there is none.
 type catchupSpec struct {
-	blocks blockSampleSpec // with one cold block for each stream that is sent
+	blocks blockSampleSpec // with one cold block for each stream that is sent, and one for the load
 	// receives makes the emulator store as much as it sends, as the new server does.
 	receives bool
 }
@@ -53,7 +58,7 @@ func (p Config) catchupSpec() catchupSpec {
 	streams := int64(math.Ceil(float64(c.Streams) / float64(p.CatchupVolumes)))
 	streams = min(streams, max(1, p.SampleBytes/blockBytes))
 	return catchupSpec{
-		blocks:   blockSampleSpec{coldBlocks: streams, messagesPerBlock: messagesPerBlock, blockBytes: blockBytes},
+		blocks:   blockSampleSpec{coldBlocks: streams + 1, messagesPerBlock: messagesPerBlock, blockBytes: blockBytes},
 		receives: p.CatchupVolumes > 1,
 	}
 }
@@ -65,7 +70,7 @@ func (p Config) HasCatchup() bool { return p.catchupSpec().blocks.needed() }
 func (c catchupSpec) footprint() Footprint {
 	blocks := c.blocks
 	if c.receives {
-		blocks.coldBlocks += maxCatchupLoads*blocks.coldBlocks + 1
+		blocks.coldBlocks += minCatchupLoads * blocks.coldBlocks
 	}
 	return blocks.footprint()
 }
@@ -95,11 +100,12 @@ func (e *Emulator) RunCatchup(ctx context.Context, startSampler StartSampler) (m
 	ctx, cancel := context.WithTimeoutCause(ctx, CatchupTimeout, blocking.ErrAborted)
 	defer cancel()
 	stopSampler := startSampler()
-	streams := len(e.sent.cold) // fewer than planned if the volume was too slow to fill the sample
+	streams := len(e.sent.cold) - 1 // fewer than planned if the volume was too slow to fill the sample
 	c := &catchup{
-		Emulator: e, start: time.Now(),
-		loads: newSharedRecorder(streams, CatchupTime), writes: newSharedRecorder(len(e.streams), CatchupTime),
+		Emulator: e, start: time.Now(), ownBlock: <-e.sent.cold,
+		loads: newSharedRecorder(streams, maxCatchupTime), writes: newSharedRecorder(len(e.streams), maxCatchupTime),
 	}
+	c.lacksColdLoad.Store(e.config.Workload.MeetsColdBlocks())
 	e.catchup.Store(c)
 	err := blocking.Await(ctx, func() error { return c.run(ctx, streams) })
 	e.catchup.Store(nil)
@@ -121,18 +127,26 @@ type catchup struct {
 	*Emulator
 	start         time.Time
 	loads, writes *sharedRecorder
+	// ownBlock stands in for the next old block of a full stream. lacksColdLoad is set until a publish has loaded it.
+	ownBlock      sampleBlock
+	lacksColdLoad atomic.Bool
 }
 
 // run sends a number of streams, and then waits for the messages that have queued meanwhile.
 func (c *catchup) run(ctx context.Context, streams int) error {
-	sentBlocks := make(chan struct{}, maxCatchupLoads*streams)
+	sentBlocks := make(chan struct{}, minCatchupLoads*streams)
 	var senders, receiver errgroup.Group
 	if c.config.catchupSpec().receives {
 		receiver.Go(func() error { return c.receive(sentBlocks) })
 	}
+	buckets := c.lockedBuckets()
 	for i := range streams {
 		block := <-c.sent.cold
-		senders.Go(func() error { return c.send(i, block, sentBlocks) })
+		lock := sync.Locker(&sync.Mutex{}) // which nobody else takes
+		if i < len(buckets) {
+			lock = buckets[i].isolation.RLocker()
+		}
+		senders.Go(func() error { return c.send(i, block, lock, sentBlocks) })
 	}
 	sendErr := senders.Wait()
 	close(sentBlocks)
@@ -150,20 +164,62 @@ func (c *catchup) run(ctx context.Context, streams int) error {
 	return nil
 }
 
-// send loads a block from the volume again and again, and reports each load to sentBlocks.
-func (c *catchup) send(stream int, block sampleBlock, sentBlocks chan<- struct{}) error {
-	for n := 0; n < maxCatchupLoads && (n == 0 || time.Since(c.start) < CatchupTime); n++ {
+// lockedBuckets returns the streams whose publishes wait whenever their copy loads a block.
+func (c *catchup) lockedBuckets() (buckets []*emulatedStream) {
+	whole := c.config.Workload // the emulated buckets have fewer keys
+	for _, s := range c.streams {
+		if whole.Server.LocksWhileSent(whole.Streams[s.GroupIndex]) {
+			buckets = append(buckets, s)
+		}
+	}
+	return buckets
+}
+
+// send loads a block from the volume again and again, and holds a lock during each load. It reports the first loads to sentBlocks.
+func (c *catchup) send(stream int, block sampleBlock, lock sync.Locker, sentBlocks chan<- struct{}) error {
+	for n := 0; c.goesOn(n); n++ {
 		began := time.Now()
-		if _, err := c.sent.store.LoadMsg(block.firstSeq); err != nil {
+		lock.Lock()
+		_, err := c.sent.store.LoadMsg(block.firstSeq)
+		lock.Unlock()
+		if err != nil {
 			return err
 		}
 		c.loads.record(stream, time.Since(c.start), time.Since(began))
-		sentBlocks <- struct{}{}
+		if n < minCatchupLoads {
+			sentBlocks <- struct{}{}
+		}
 		if _, err := c.sent.evict(block); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// goesOn reports whether a stream that has sent some blocks sends another.
+func (c *catchup) goesOn(loads int) bool {
+	now := time.Now()
+	elapsed := now.Sub(c.start)
+	if loads > 0 && elapsed >= maxCatchupTime {
+		return false
+	}
+	isBehind := func(g *emulatedGroup) bool { return now.Sub(g.oldestUnstored()) > drainedBacklog }
+	return loads < minCatchupLoads || elapsed < minCatchupTime || slices.ContainsFunc(c.groups, isBehind)
+}
+
+// loadColdBlock makes one publish load an old block while the streams are sent, as it does to delete the oldest message. A busy
+// stream reaches its own next block in that time, but a quiet one only during a copy of the real size. c may be nil.
+func (c *catchup) loadColdBlock(s *emulatedStream) error {
+	const queueFillTime = 100 * time.Millisecond
+	if c == nil || time.Since(c.start) < queueFillTime || !s.steady.Cold {
+		return nil
+	}
+	isQuiet := s.Group.ColdReadThroughput()*minCatchupTime.Seconds() < float64(int64(s.Group.Count)*s.blockSize)
+	if !isQuiet || !c.lacksColdLoad.CompareAndSwap(true, false) {
+		return nil
+	}
+	_, err := c.sent.store.LoadMsg(c.ownBlock.firstSeq)
+	return err
 }
 
 // receive stores a block for each one that is sent. It writes back whatever has arrived, so that it keeps up with

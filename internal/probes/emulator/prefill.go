@@ -172,11 +172,15 @@ func (s *emulatedStream) fillNew(ctx context.Context, filler *prefiller) error {
 }
 
 // DirtyBusiestStore returns the store of the busiest stream, with as much unsynced data as it has just before a periodic
-// sync. If a round has synced it recently, it first appends the difference.
+// sync. If it has been synced recently, it first appends the difference. The caller must sync it.
 func (e *Emulator) DirtyBusiestStore(ctx context.Context) (*natsfs.Store, error) {
 	s := e.busiestStream()
 	unsynced := int64(s.store.State().LastSeq - s.lastSynced.Load())
-	return s.store, blocking.Await(ctx, func() error { return s.appendMessages(ctx, s.store, s.steady.Dirty-unsynced) })
+	return s.store, blocking.Await(ctx, func() error {
+		err := s.appendMessages(ctx, s.store, s.steady.Dirty-unsynced)
+		s.lastSynced.Store(s.store.State().LastSeq)
+		return err
+	})
 }
 
 // fillInChunks appends count messages to store, and calls afterChunk after each prefillChunk. At the filler's

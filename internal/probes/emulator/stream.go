@@ -330,6 +330,9 @@ func (s *emulatedStream) storeMessage(op streamOp, readers int) (uint64, error) 
 	if err := g.random.loadBlock(op.source, &g.random.putBytes); err != nil {
 		return 0, err
 	}
+	if err := s.catchup.Load().loadColdBlock(s); err != nil {
+		return 0, err
+	}
 	if op.number%g.BatchSize() == 0 {
 		g.countSyncs(g.costs.Publish)
 	}

@@ -191,6 +191,9 @@ func (c *clients) awaitAPI(ctx context.Context) error {
 // that are spread over a period. A light load would otherwise meet no cold block during a short copy, although it meets many
 // during a long one. It returns the last sequence before that block for each stream that deletes its way towards one.
 func (c *clients) timeColdLoads(ctx context.Context, now survey, from, to time.Duration) (map[*stream]int64, error) {
+	if !c.plan.Workload.MeetsColdBlocks() { // not even during a copy of the real size
+		return nil, nil
+	}
 	var mu sync.Mutex
 	ends := map[*stream]int64{}
 	err := c.eachStream(ctx, func(ctx context.Context, s *stream) error {

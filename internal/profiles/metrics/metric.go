@@ -212,7 +212,8 @@ var definitions = []Definition{
 	{Election, "Raft election", units.Seconds, Histogram | Batch | Elapsed,
 		"for each Raft group, from the start of the failover until its vote is durable"},
 	{ReplacementWait, "wait during a replacement", units.Seconds, Derived | Elapsed,
-		"the longest wait of a publish while a leader sends its streams to an empty server: modeled, or as measured if that is longer"},
+		"the longest wait of a publish while a leader sends its streams to an empty server. It is a modeled range, whose " +
+			"high end rises to any longer wait that was measured"},
 	{ReplacementTime, "replacement of a server", units.Seconds, Derived | Elapsed,
 		"the modeled time in which an empty server copies its streams; needs the size of the store"},
 	{Startup, "start-up after a clean stop", units.Seconds, Elapsed,

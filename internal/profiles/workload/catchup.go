@@ -64,21 +64,6 @@ func (s *Server) sentBlockBytes(g StreamGroup) float64 {
 	return max(0, min(block, old))
 }
 
-// WaitBytes returns the bytes of reads for which a publish waits at worst. It has two causes:
-//
-//   - A stream loads its oldest block to delete a message, and sometimes the next one too. That load takes turns with
-//     those of all the streams that are being sent.
-//   - A Raft snapshot commits the file system's journal, for which the writes of every Raft log wait. The steps of a commit
-//     follow each other, and each queues behind the reads that the device has accepted.
-func (c Catchup) WaitBytes() float64 {
-	const (
-		loads          = 1.5
-		commitSteps    = 2
-		maxCommitBytes = 64e6 // the device's queue is limited
-	)
-	return loads*c.Burst + min(commitSteps*c.Burst, maxCommitBytes)
-}
-
 // The time of a replacement that a faster volume does not shorten, in seconds, on two CPUs and without a network.
 const (
 	// rejoinSeconds is the time to join the cluster and to create the streams.
@@ -139,11 +124,15 @@ type Replacement struct {
 	// Seconds is 0 if the server never catches up, which Never reports.
 	Seconds float64 `json:"seconds,omitempty"`
 	Never   bool    `json:"never_ends,omitempty"`
-	// Wait is the longest that a publish waits meanwhile, in seconds.
-	Wait float64 `json:"wait_seconds"`
-	// Reads are the bytes behind Wait.
+	// The longest wait of a publish meanwhile is from LowWait to Wait, in seconds.
+	LowWait float64 `json:"low_wait_seconds"`
+	Wait    float64 `json:"wait_seconds"`
+	// Reads is the I/O behind Wait.
 	Reads Task `json:"-"`
 }
+
+// FallsBehind reports whether the wait is that of a busy stream whose backlog grows for as long as the copy runs.
+func (r Replacement) FallsBehind() bool { return r.Reads.Ahead > 0 }
 
 // Replacement returns the worst replacement of any real server of w.
 func (w Workload) Replacement(v CatchupVolumes) Replacement {
@@ -152,17 +141,16 @@ func (w Workload) Replacement(v CatchupVolumes) Replacement {
 	if v.Shared {
 		copied = 1 / (1/v.Reads + 1/v.Writes)
 	}
-	r := Replacement{SizeKnown: true, Reads: Task{Load: v.Utilization * v.Reads}}
+	r := Replacement{SizeKnown: true}
 	for _, server := range w.EachServer() {
 		c := server.Catchup()
 		r.Bytes = max(r.Bytes, c.Bytes)
 		r.SizeKnown = r.SizeKnown && c.SizeKnown
-		r.Reads.Work = max(r.Reads.Work, c.WaitBytes())
+		r.addWaits(server.CatchupWaits(v.Utilization*v.Reads), v.Reads)
 		if server.Replicated() {
 			r.Seconds = max(r.Seconds, server.replacementSeconds(c, spare*copied, cmp.Or(v.Fsync, TypicalFsyncSeconds)))
 		}
 	}
-	r.Wait = r.Reads.Seconds(v.Reads)
 	if math.IsInf(r.Seconds, 1) {
 		r.Seconds = 0
 		r.Never = true

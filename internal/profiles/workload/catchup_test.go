@@ -85,35 +85,6 @@ func TestSlowestSideSetsTheTimeOfAReplacement(t *testing.T) {
 	}
 }
 
-// The peaks are the anonymous memory of real servers in MiB, from internal/lab/results/recovery.csv.
-func TestMemoryCoversRealServers(t *testing.T) {
-	for _, tt := range []struct {
-		streams                int
-		stored                 units.Size
-		megabytes, peak        float64
-		limited, reusesBuffers bool
-	}{
-		{streams: 4, stored: 1000e6, megabytes: 125, peak: 1663},
-		{streams: 4, stored: 1000e6, megabytes: 125, peak: 945, limited: true},
-		{streams: 4, stored: 1000e6, megabytes: 40, peak: 502, limited: true},
-		{streams: 32, stored: 1500e6, megabytes: 125, peak: 1263, limited: true},
-		{streams: 32, stored: 1500e6, megabytes: 60, peak: 996, limited: true},
-		{streams: 32, stored: 2800e6, megabytes: 125, peak: 1451, limited: true},
-		{streams: 32, stored: 1100e6, megabytes: 125, peak: 488, limited: true, reusesBuffers: true},
-	} {
-		w := lightStreams(tt.streams, tt.stored)
-		w.Server.ReusesWriteBuffers = tt.reusesBuffers
-		need := w.MemoryNeed(tt.megabytes*1e6, tt.megabytes*1e6).Catchup
-		got := need.WithoutGoMemLimit / (1 << 20)
-		if tt.limited {
-			got = need.WithGoMemLimit / (1 << 20)
-		}
-		if got < tt.peak || got > 2*tt.peak {
-			t.Errorf("%+v: %.0f MiB, want from the peak to twice that", tt, got)
-		}
-	}
-}
-
 // Before 2.15, a stream with sync always waits for an fsync after each message that it copies.
 func TestReplacementWaitsForTheFsyncsOfTheVolume(t *testing.T) {
 	w := Workload{

@@ -1,10 +1,11 @@
 package workload
 
-// This file models the memory limit below which the kernel kills a server. Most of a server's heap is buffers of
-// blocks. Without GOMEMLIMIT, Go lets their garbage grow to several times that. internal/lab/results/recovery.csv has
-// the runs of real servers behind the constants.
+// This file models the memory limit below which the kernel kills a server. Most of a server's heap is the blocks that it has
+// written or received in the last seconds. Without GOMEMLIMIT, Go lets their garbage grow to several times that. Real peaks
+// scatter, so the model is a range. internal/lab/results/replacement-mechanisms.csv and recovery.csv have the runs behind it.
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -28,101 +29,147 @@ func (m *MemoryLimits) raiseTo(other MemoryLimits) {
 	m.WithoutGoMemLimit = max(m.WithoutGoMemLimit, roundUpMemory(other.WithoutGoMemLimit))
 }
 
-// roundUpMemory rounds bytes up to what reports print: a multiple of 128 MiB, and from 1 GiB two digits of GiB.
+// roundUpMemory rounds bytes up to what reports print: a multiple of 16 MiB, and from 1 GiB two digits of GiB.
 func roundUpMemory(bytes float64) float64 {
-	const step, gib, digits = 128 << 20, 1 << 30, 2
+	const step, gib, digits = 16 << 20, 1 << 30, 2
 	if bytes <= gib {
 		return math.Ceil(bytes/step) * step
 	}
 	return math.Floor(units.RoundUp(bytes/gib, digits) * gib)
 }
 
+// MemoryRange is the range of the memory that real servers need for something. The embedded limits are its high end.
+type MemoryRange struct {
+	MemoryLimits
+	Low MemoryLimits `json:"low"`
+	// The streams of unknown size count as large at both ends. LowIfEmpty is Low if they are empty.
+	LowIfEmpty MemoryLimits `json:"-"`
+}
+
 // MemoryNeed is the memory that a server needs. It leaves out the page cache for gets and KV puts; see RequiredMemory.
 type MemoryNeed struct {
-	Steady MemoryLimits `json:"steady"`
-	// Catchup is for the server that replaces another. It equals Steady if no stream is replicated.
-	Catchup MemoryLimits `json:"catchup"`
-	// In Steady and Catchup, the streams of unknown size count as large. In these two, they count as empty.
-	LeastSteady  MemoryLimits `json:"-"`
-	LeastCatchup MemoryLimits `json:"-"`
+	Steady MemoryRange `json:"steady"`
+	// Catchup is for the replacement of a server. It equals Steady if no stream is replicated.
+	Catchup MemoryRange `json:"catchup"`
 }
 
 // LeastGoMemLimit returns the GOMEMLIMIT that holds the live heap of a server under its load.
 func (m MemoryNeed) LeastGoMemLimit() float64 { return GoMemLimitFor(m.Steady.WithGoMemLimit) }
 
-// inFlightSpeed is the bytes per second for whose blocks receivedMemory allows about as much as the messages in flight
-// take. Those are all that a server keeps if it ReusesWriteBuffers.
-const inFlightSpeed = 10e6
+// HeldBlockTime is how long a block that was written or received counts for the memory. A block stays in the heap until it has
+// been unused for upstream.BufferExpiry. The rest is a margin for the messages in flight.
+const HeldBlockTime = upstream.BufferExpiry * 6 / 5
 
 // MemoryNeed returns the most that any real server of w needs, on volumes that read and write some bytes per second.
 // A faster volume takes more memory, because a server keeps the blocks that it has received in the last seconds.
+//
+// The high end is for fast CPUs and for queues whose backlog has reached their limits. The low end is half of what two CPUs
+// need with the usual backlog.
 func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
+	// A server that ReusesWriteBuffers has held only about as much as the messages in flight.
+	const inFlightSpeed = 10e6
 	leaders := float64(max(1, w.ServerCount()-1))
+	speed := min(leaders*reads, writes)
 	for _, server := range w.EachServer() {
-		steady, least := server.steadyMemory()
-		c := server.Catchup()
-		speed := min(leaders*reads, writes, server.FastestCopy())
-		if w.Server.ReusesWriteBuffers {
-			speed = min(speed, inFlightSpeed)
-		}
-		copied := c.Bytes
-		if !c.SizeKnown {
-			copied = math.Inf(1)
-		}
+		steady, ifEmpty := server.steadyMemory()
 		need.Steady.raiseTo(steady)
-		need.Catchup.raiseTo(steady.plus(receivedMemory(copied, speed)))
-		need.LeastSteady.raiseTo(least)
-		need.LeastCatchup.raiseTo(least.plus(receivedMemory(c.Bytes, speed)))
+		need.Steady.Low.raiseTo(steady.lowEnd())
+		need.Steady.LowIfEmpty.raiseTo(ifEmpty.lowEnd())
+
+		usualSpeed := min(speed, cmp.Or(server.UsualCopy(), server.FastestCopy()))
+		if w.Server.ReusesWriteBuffers {
+			usualSpeed = min(usualSpeed, inFlightSpeed)
+		}
+		c := server.Catchup()
+		usualBytes, peakBytes := c.Bytes, server.peakCopy()
+		if !c.SizeKnown {
+			usualBytes, peakBytes = math.Inf(1), math.Inf(1)
+		}
+		need.Catchup.raiseTo(steady.plus(receivedMemory(peakBytes, min(speed, server.FastestCopy()))))
+		need.Catchup.Low.raiseTo(steady.plus(receivedMemory(usualBytes, usualSpeed)).lowEnd())
+		need.Catchup.LowIfEmpty.raiseTo(ifEmpty.plus(receivedMemory(c.Bytes, usualSpeed)).lowEnd())
 	}
 	return need
 }
 
-// steadyMemory returns the memory of the server under its load, and the same if the streams of unknown size are empty.
-func (w Workload) steadyMemory() (all, least MemoryLimits) {
+// lowEnd returns the least that real servers have needed where the formulas give m.
+func (m MemoryLimits) lowEnd() MemoryLimits {
+	const scatter = 2
+	return MemoryLimits{m.WithGoMemLimit / scatter, m.WithoutGoMemLimit / scatter}
+}
+
+// peakCopy returns the bytes of the replicated streams of known size, if the consumers of all queues have stopped.
+func (w Workload) peakCopy() (bytes float64) {
+	for _, g := range w.Streams {
+		if g.Replicated() {
+			size, _ := g.PeakSize()
+			bytes += float64(size)
+		}
+	}
+	return bytes
+}
+
+// garbageFactor is how much larger the heap gets than its live objects, with GOGC=100.
+const garbageFactor = 2
+
+// steadyMemory returns the memory of the server under its load, and the same if the streams of unknown size hold no old messages.
+func (w Workload) steadyMemory() (all, ifEmpty MemoryLimits) {
 	const (
-		serverBytes   = 128 << 20
+		serverBytes   = 48 << 20
 		bytesPerAsset = 128 << 10
-		garbageFactor = 2 // GOGC=100
 		// A stream uses its oldest block, its newest block and that of its Raft log. A garbage collection drops the
 		// buffers that are not in use, and the stream then loads new ones.
 		liveBuffersPerStream = 1.5
-		buffersPerStream     = 8
+		buffersPerStream     = 4
 	)
-	all = MemoryLimits{serverBytes, garbageFactor * serverBytes}
-	least = all
+	all = withGarbage(serverBytes)
+	ifEmpty = all
 	for _, g := range w.Streams {
-		// IndexMemory includes its garbage.
-		fixed := float64(g.Count+g.ConsumerCount())*bytesPerAsset + float64(g.IndexMemory())/garbageFactor
 		size, known := g.FullSize()
+		published := g.KeptBytes(HeldBlockTime)
 		buffers := float64(g.Count) * float64(w.Server.BlockSize(g))
 		if known {
+			published = min(published, float64(size))
 			buffers = min(buffers, max(float64(size), g.ByteRate()*upstream.StreamSnapshotInterval.Seconds()))
 		}
 		if g.Rate+g.GetRate == 0 {
 			buffers = 0
 		}
-		own := MemoryLimits{fixed + liveBuffersPerStream*buffers, garbageFactor*fixed + buffersPerStream*buffers}
+		assets := float64(g.Count+g.ConsumerCount()) * bytesPerAsset
+		indexes := float64(g.IndexMemory()) / garbageFactor // it includes its garbage
+		withoutBuffers := withGarbage(assets + indexes + published + g.MessageIDMemory())
+		own := withoutBuffers.plus(MemoryLimits{liveBuffersPerStream * buffers, buffersPerStream * buffers})
 		all = all.plus(own)
 		if !known {
-			own = MemoryLimits{fixed, garbageFactor * fixed}
+			own = withoutBuffers
 		}
-		least = least.plus(own)
+		ifEmpty = ifEmpty.plus(own)
 	}
-	return all, least
+	return all, ifEmpty
 }
 
-// ReceivedBlockTime is how long a block of a catch-up counts for the memory. A block stays in the heap until it has been
-// unused for upstream.BufferExpiry. The rest is a margin for the messages in flight, and for data that waits for its writeback.
-const ReceivedBlockTime = upstream.BufferExpiry * 3 / 2
+// withGarbage returns the memory for some bytes of live objects.
+func withGarbage(bytes float64) MemoryLimits { return MemoryLimits{bytes, garbageFactor * bytes} }
+
+// MessageIDMemory returns the live bytes of the message IDs in the duplicate window of g. Only publishers that send IDs have a
+// reason to lengthen that window.
+func (g StreamGroup) MessageIDMemory() float64 {
+	const bytesPerID = 160
+	window := cmp.Or(time.Duration(g.Config.DuplicateWindow), DefaultDuplicateWindow)
+	if !g.MessageIDs && window <= DefaultDuplicateWindow {
+		return 0
+	}
+	return g.Rate * window.Seconds() * bytesPerID
+}
 
 // receivedMemory returns the memory for the blocks of a catch-up that copies some bytes at a speed in bytes per second.
 func receivedMemory(bytes, speed float64) MemoryLimits {
 	const (
 		// Without a limit, the heap grows until it has the blocks of this time, or this multiple of all that is copied.
-		garbageTime   = 40 * time.Second
-		garbageFactor = 1.5
+		garbageTime  = 40 * time.Second
+		copiedFactor = 1.5
 	)
-	return MemoryLimits{min(bytes, speed*ReceivedBlockTime.Seconds()), min(garbageFactor*bytes, speed*garbageTime.Seconds())}
+	return MemoryLimits{min(bytes, speed*HeldBlockTime.Seconds()), min(copiedFactor*bytes, speed*garbageTime.Seconds())}
 }
 
 // FastestCopy returns the bytes per second that the server is assumed to receive at most, on any volume and with any

@@ -8,20 +8,22 @@ const minSpare = 0.1
 // wait cannot disagree.
 type Task struct {
 	Load, Work float64
+	// Ahead is the seconds that the task may take before anything waits for it.
+	Ahead float64
 }
 
-// Seconds returns the time that the task takes on a volume with some operations or bytes per second.
+// Seconds returns the wait for the task on a volume with some operations or bytes per second.
 func (t Task) Seconds(rate float64) float64 {
 	if t.Work == 0 {
 		return 0
 	}
-	return t.Work / max(minSpare*rate, rate-t.Load)
+	return max(0, t.Work/max(minSpare*rate, rate-t.Load)-t.Ahead)
 }
 
-// RateFor returns the operations or bytes per second with which the task ends within some seconds, and the load goes on.
+// RateFor returns the operations or bytes per second with which the wait ends within some seconds, and the load goes on.
 func (t Task) RateFor(seconds float64) float64 {
 	if t.Work == 0 {
 		return 0
 	}
-	return t.Load + t.Work/seconds
+	return t.Load + t.Work/(seconds+t.Ahead)
 }

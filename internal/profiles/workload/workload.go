@@ -53,6 +53,8 @@ type StreamGroup struct {
 	WorkingSet units.Size `yaml:"working_set,omitempty" json:"working_set,omitempty"`
 	// EraseRate is the messages per second that clients delete with erasure, at most Rate.
 	EraseRate float64 `yaml:"erase_rate,omitempty" json:"erase_rate,omitempty"`
+	// MessageIDs reports that publishers set Nats-Msg-Id. It affects only the memory; see MessageIDMemory.
+	MessageIDs bool `yaml:"message_ids,omitempty" json:"message_ids,omitempty"`
 	// AtomicBatch is the number of messages per atomic batch; 0 means no batches.
 	AtomicBatch int             `yaml:"atomic_batch,omitempty" json:"atomic_batch,omitempty"`
 	Config      StreamConfig    `yaml:"config,omitempty" json:"config,omitzero"`
@@ -78,7 +80,7 @@ type StreamConfig struct {
 	MaxAge            units.Duration `yaml:"max_age,omitempty" json:"max_age,omitempty"`
 	PersistMode       string         `yaml:"persist_mode,omitempty" json:"persist_mode,omitempty"`
 	Compression       string         `yaml:"compression,omitempty" json:"compression,omitempty"`
-	// DuplicateWindow is 0 for DefaultDuplicateWindow. It affects only the start-up time.
+	// DuplicateWindow is 0 for DefaultDuplicateWindow. It affects only the start-up time and the memory.
 	DuplicateWindow units.Duration `yaml:"duplicate_window,omitempty" json:"duplicate_window,omitempty"`
 }
 

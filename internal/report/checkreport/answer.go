@@ -23,7 +23,7 @@ func (r Builder) answerLines(worst Problem) (answer, brief page.Lines) {
 	answer.Add(prose.StatusLabel(r.Verdict.Status), r.decision(worst))
 	leading := r.LeadingFinding()
 	keepsPromise := r.Verdict.Status == results.Warn && r.describePromise() != "" && !r.ignoresSlowReplacement()
-	if keepsPromise && !leading.AboutColdStart() { // the impact is that of a failure
+	if keepsPromise && !leading.AboutColdStart() && !leading.MayTimeOut() { // the impact is that of a failure
 		worst.Impact = ""
 	}
 	if r.hasTwoParts() {
@@ -99,12 +99,12 @@ func (r Builder) describeLoad() string {
 // describeReplacementCost returns the time of a replacement, the wait of the clients, and the memory of the new server.
 func (r Builder) describeReplacementCost() string {
 	replacement := *r.recovery.Replacement
-	wait := describeWait(replacement)
 	for _, s := range r.Situations.Rows {
-		if f := s.Finding; s.Kind == capacity.Replacement && f != nil && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value {
-			wait = "acks may wait " + prose.FormatTime(*f.Value) + " to " + prose.FormatTime(f.Bound) + " s"
+		if f := s.Finding; s.Kind == capacity.Replacement && f != nil && f.Reason == evaluate.RateUncertain {
+			replacement.Wait = max(replacement.Wait, f.Bound)
 		}
 	}
+	wait := describeWait(replacement)
 	memory := r.describeMemoryNeed(r.recovery.Memory.Catchup, evaluate.Finding.AboutReplacement)
 	var duration string
 	switch {
@@ -123,16 +123,20 @@ func (r Builder) describeReplacementCost() string {
 }
 
 // describeMemoryNeed returns what a server needs in one part of the answer, and its limit if that is a problem of this part.
-func (r Builder) describeMemoryNeed(need workload.MemoryLimits, isOfPart func(evaluate.Finding) bool) string {
+func (r Builder) describeMemoryNeed(need workload.MemoryRange, isOfPart func(evaluate.Finding) bool) string {
 	for _, f := range r.Verdict.Problems() {
 		if f.Rule != evaluate.RuleMemory || !isOfPart(f) || f.Reason == evaluate.LowGoMemLimit {
 			continue
 		}
-		needs, has := FormatProblem(f)
+		needs := "a server needs " + evaluate.FormatMemoryRange(f.Low, f.Bound) + " of memory"
 		if f.Reason == evaluate.LacksGoMemLimit {
-			return "a server needs " + needs + " of memory without GOMEMLIMIT, and has " + has
+			needs += " without GOMEMLIMIT"
 		}
-		return "a server needs " + needs + " of memory, and has " + has
+		limit := prose.FormatBytes(int64(*f.Value))
+		if f.Outcome == evaluate.Warned {
+			return needs + ", and may be killed at " + limit
+		}
+		return needs + ", and has " + limit
 	}
 	return prose.FormatBytes(int64(need.WithGoMemLimit)) + " of memory"
 }

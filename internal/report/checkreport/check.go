@@ -230,7 +230,11 @@ func (r Builder) describePromise() string {
 	if r.Verdict.AssumesSeparateBackends() {
 		text = "If each server has its own storage backend, " + prose.Uncapitalize(text)
 	}
-	if testedReplacement(r.Run) {
+	switch {
+	case !testedReplacement(r.Run):
+	case r.recovery != nil && r.recovery.Replacement != nil && r.recovery.Replacement.Wait >= promise.Ack.Seconds():
+		text += ", except while a server is replaced"
+	default:
 		text += ", also while a server is replaced"
 	}
 	if r.Run.Workload.Replicated() {

@@ -123,6 +123,8 @@ func (r Builder) Describe(f evaluate.Finding) Problem {
 	case f.IsThreshold() && !f.IsFault():
 		p.Claim = doubtAbout(run, f)
 		p.Impact = "That is unknown until a run decides this threshold"
+	case f.IsThreshold() && f.Threshold.Custom && f.IsWithinRange():
+		p.Claim = evaluate.Claim{Predicate: fmt.Sprintf("may not meet your threshold %s", f.Threshold)}
 	case f.IsThreshold() && f.Threshold.Custom:
 		p.Claim = evaluate.Claim{Predicate: fmt.Sprintf("does not meet your threshold %s", f.Threshold)}
 		p.Impact = cmp.Or(f.Threshold.Why, "Your own objective is not met")

@@ -10,15 +10,27 @@ import (
 	"storebench/internal/report/prose"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
 )
 
 // describeWait returns a clause on the acks during a replacement, or "" if it does not delay them.
 func describeWait(r workload.Replacement) string {
-	if r.Wait == 0 {
+	timeout := results.WarnPromise.Ack.Seconds()
+	wait := "acks wait " + units.JoinRange(prose.FormatTime(r.LowWait), prose.FormatTime(r.Wait)) + " s"
+	switch {
+	case r.Wait == 0:
 		return ""
+	case r.FallsBehind() && r.LowWait >= timeout:
+		return "a busy stream falls behind and times out"
+	case r.FallsBehind() && r.Wait >= timeout:
+		return "a busy stream may fall behind and time out"
+	case r.LowWait == r.Wait: // a rehearsal has shown it
+		return "acks wait up to " + prose.FormatTime(r.Wait) + " s"
+	case r.Wait >= timeout && r.LowWait < timeout:
+		return wait + " and may time out"
 	}
-	return "acks wait up to " + prose.FormatTime(r.Wait) + " s"
+	return wait
 }
 
 // RecoveryPart has all of a recovery on the named volume, with the Helm values for it. r may be nil.
@@ -31,8 +43,10 @@ func RecoveryPart(r *capacity.Recovery, volume string) page.Part {
 		Columns: []string{"memory of a server", "#with GOMEMLIMIT", "#without"},
 		Code:    helmValues(r.Pod),
 	}
-	addMemory := func(name string, m workload.MemoryLimits) {
-		p.Rows = append(p.Rows, []string{name, prose.FormatBytes(int64(m.WithGoMemLimit)), prose.FormatBytes(int64(m.WithoutGoMemLimit))})
+	addMemory := func(name string, m workload.MemoryRange) {
+		withLimit := evaluate.FormatMemoryRange(m.Low.WithGoMemLimit, m.WithGoMemLimit)
+		withoutLimit := evaluate.FormatMemoryRange(m.Low.WithoutGoMemLimit, m.WithoutGoMemLimit)
+		p.Rows = append(p.Rows, []string{name, withLimit, withoutLimit})
 	}
 	addMemory("under the load", r.Memory.Steady)
 	if r.Replacement == nil {

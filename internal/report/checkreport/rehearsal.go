@@ -133,9 +133,9 @@ func predictPhases(modeled *results.Check, r *measure.Rehearsal) map[measure.Pha
 	if recovery == nil {
 		return nil
 	}
-	memory := func(m workload.MemoryLimits) *float64 {
-		if r.GoMemLimit > 0 {
-			return ifPositive(m.WithGoMemLimit)
+	memory := func(m workload.MemoryRange) *float64 {
+		if r.GoMemLimit > 0 { // garbage grows up to that limit
+			return ifPositive(min(m.WithoutGoMemLimit, max(m.WithGoMemLimit, float64(r.GoMemLimit))))
 		}
 		return ifPositive(m.WithoutGoMemLimit)
 	}

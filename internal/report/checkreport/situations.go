@@ -175,6 +175,8 @@ func (r Builder) remarkOn(s capacity.Situation) string {
 		return ""
 	case s.Kind == capacity.Failover:
 		return "to elect leaders"
+	case f.Wait != nil && f.Wait.Ahead > 0 && f.IsProblem():
+		return "a backlog"
 	case !s.Kind.IsSteady() && f.Reason == evaluate.RateUncertain && f.Bound > *f.Value:
 		return "may wait " + prose.FormatMetric(f.Metric(), f.Bound, units.Seconds)
 	case !s.Kind.IsSteady():

@@ -314,7 +314,7 @@ func (x fixer) sharedBackend(s sizing, lacks Amounts) (backend Amounts) {
 		// A replacement can use all that the volumes have to spare, and directories on one file system share their writeback.
 		volumes := float64(len(c.SharedBy))
 		server := s.servers[0]
-		server.replacementReads /= volumes
+		server.sharingVolumes = volumes
 		server.burst = evaluate.WritebackBurst(x.run)
 		each := sizing{workload: s.workload, thresholds: s.thresholds, servers: []serverSizing{server}}.requirements()
 		switch {

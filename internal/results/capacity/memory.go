@@ -19,7 +19,7 @@ type MemorySettings struct {
 
 // withCredit is the factor by which a volume can exceed its limit while a new server fills its memory. A recommended memory
 // allows for that, because the next check may measure it.
-var withCredit = measure.WithSavedCredit(1, workload.ReceivedBlockTime.Seconds())
+var withCredit = measure.WithSavedCredit(1, workload.HeldBlockTime.Seconds())
 
 // memoryFor returns the settings for a need. It lowers none of the server's own, except for a GOMEMLIMIT that is too close
 // to the memory limit to have an effect.

@@ -239,7 +239,9 @@ func (s serverSizing) needs() map[volumetype.Quantity][]Need {
 func (s serverSizing) derivedNeeds() map[volumetype.Quantity][]Need {
 	load := s.demand.Throughput()
 	writeback := workload.Task{Work: s.burst}
-	replacement := workload.Task{Load: load, Work: s.replacementReads}
+	toSend := func(seconds float64) float64 {
+		return workload.Task{Load: load, Work: s.replacement.RateFor(seconds) / max(1, s.sharingVolumes)}.RateFor(1)
+	}
 	toCopy := func(seconds float64) float64 {
 		return workload.Task{Load: load, Work: s.workload.Catchup().ThroughputFor(seconds)}.RateFor(1)
 	}
@@ -249,7 +251,7 @@ func (s serverSizing) derivedNeeds() map[volumetype.Quantity][]Need {
 			s.utilizationNeed(load, string(metrics.ThroughputUtilization)),
 			s.randomReadsNeed(load),
 			s.thresholdNeed(ForWriteback, 0, string(metrics.WritebackWait), writeback.RateFor),
-			s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), replacement.RateFor),
+			s.thresholdNeed(ForReplacement, load, string(metrics.ReplacementWait), toSend),
 			s.thresholdNeed(ForReplacementTime, load, string(metrics.ReplacementTime), toCopy),
 			s.backlogNeed(load),
 			s.thresholdNeed(ForWarmup, 0, string(metrics.WarmupWait), s.warmupThroughput),

@@ -34,7 +34,7 @@ func sizingOfRun(run *results.Run, load workload.Workload, thresholds []profiles
 		return max(own, own/modeled*observed)
 	}
 	var replacementReads float64
-	if r := evaluate.ReplacementOf(run); r != nil {
+	if r := evaluate.ReplacementOf(run); r != nil && !r.FallsBehind() {
 		replacementReads = r.Reads.Work
 	}
 	for i := range s.servers {
@@ -44,7 +44,8 @@ func sizingOfRun(run *results.Run, load workload.Workload, thresholds []profiles
 		d.ReadIOPS = raised(d.ReadIOPS, modeled.demand.ReadIOPS, observed.ReadIOPS)
 		d.WriteThroughput = raised(d.WriteThroughput, modeled.demand.WriteThroughput, observed.WriteThroughput)
 		d.ReadThroughput = raised(d.ReadThroughput, modeled.demand.ReadThroughput, observed.ReadThroughput)
-		server.replacementReads = raised(server.replacementReads, modeled.replacementReads, replacementReads)
+		turns := &server.replacement.Turns
+		turns.Work = raised(turns.Work, modeled.replacement.Turns.Work, replacementReads)
 	}
 	s.demand = slices.MaxFunc(s.servers, byReadFraction).demand
 	return s

@@ -73,7 +73,11 @@ func worseReplacement(a, b *workload.Replacement) *workload.Replacement {
 		return b
 	}
 	worse := *a
-	worse.Wait = max(a.Wait, b.Wait)
+	if b.Wait > a.Wait {
+		worse.Wait = b.Wait
+		worse.Reads = b.Reads
+	}
+	worse.LowWait = max(a.LowWait, b.LowWait)
 	worse.Seconds = max(a.Seconds, b.Seconds)
 	worse.Never = a.Never || b.Never
 	if worse.Never {

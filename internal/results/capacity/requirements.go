@@ -145,8 +145,10 @@ type serverSizing struct {
 	thresholds []profiles.Threshold
 	demand     workload.Demand
 	burst      float64 // bytes; see workload.WritebackBurst
-	// replacementReads is the bytes for which a publish waits during a replacement.
-	replacementReads float64
+	// replacement has the reads for which a publish waits during a replacement, without the steady load.
+	replacement workload.CatchupWaits
+	// sharingVolumes is the number of volumes that provide those reads together, or 0 for a separate volume.
+	sharingVolumes float64
 	// quieter is the workload at the highest rates at which its streams read from the volume. A small stream stays in the
 	// page cache only while it is busy, and its volume must also serve the quieter hours.
 	quieter workload.Workload
@@ -209,7 +211,7 @@ func (s sizing) most(amount func(serverSizing) float64) (most float64) {
 
 // modelOf returns the sizing of w without thresholds, for exactly its rates.
 func modelOf(w workload.Workload) serverSizing {
-	return serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, replacementReads: w.Catchup().WaitBytes(), quieter: w}
+	return serverSizing{workload: w, demand: w.Demand(), burst: w.WritebackBurst().Limited, replacement: w.CatchupWaits(0), quieter: w}
 }
 
 // newServerSizing is like modelOf, but has the cold reads of the quieter hours if those are more.
@@ -232,6 +234,9 @@ func newServerSizing(w workload.Workload) serverSizing {
 	s.demand.ReadIOPS = s.demand.ReadThroughput / workload.RequestSize
 	s.demand.BlockLoad = s.quieter.LargestBlockLoad()
 	s.burst = max(s.burst, s.quieter.WritebackBurst().Limited)
+	inQuietHours := s.quieter.CatchupWaits(0)
+	s.replacement.Turns.Work = max(s.replacement.Turns.Work, inQuietHours.Turns.Work)
+	s.replacement.Backlogs = append(s.replacement.Backlogs, inQuietHours.Backlogs...)
 	return s
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"storebench/internal/profiles/metrics"
-	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/evaluate"
 )
@@ -39,7 +38,7 @@ func followsFromSize(run *results.Run, f evaluate.Finding) bool {
 	case f.Rule == evaluate.RuleSpace, f.Rule == evaluate.RuleStorageLimit, f.Rule == evaluate.RuleAssets:
 		return hasFindingLike(evaluate.Run(idle).With(evaluate.Warned), f)
 	case f.Metric() == metrics.ReplacementWait && f.Wait != nil:
-		withoutLoad := workload.Task{Work: idle.Workload.Catchup().WaitBytes()}
+		withoutLoad := idle.Workload.CatchupWaits(0).Turns
 		return !f.Threshold.Passes(withoutLoad.Seconds(f.Wait.Throughput))
 	case (f.Metric() == metrics.CrashRecovery || f.Metric() == metrics.ReplacementTime) && f.Value != nil:
 		remaining := float64(idle.Workload.StoreSize()) / float64(run.Workload.StoreSize())

@@ -32,6 +32,8 @@ type Check struct {
 	// A probe measures a metric, and the runner records an incident. Any other check has one of these two functions.
 	// derive computes a metrics.Derived metric.
 	derive deriver
+	// deriveLow is set if real values scatter. It computes the low end of their range, and derive the high end.
+	deriveLow deriver
 	// rule returns the findings about a run as a whole, given those of the thresholds and of the earlier rules.
 	rule func(*results.Run, []Finding) []Finding
 	// withoutDemand marks a derived metric that does not need the workload to run.

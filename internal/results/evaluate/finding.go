@@ -29,6 +29,8 @@ type Finding struct {
 	Scope string `json:"subject,omitempty"`
 	// Value is what was observed, in the base unit; nil if that is unknown.
 	Value *float64 `json:"value,omitempty"`
+	// Low is the low end of a predicted range, or 0. The high end is Value for a threshold, and Bound for the memory.
+	Low float64 `json:"low,omitempty"`
 	// ValueKind specifies whether Value is exact, or only a bound on the true value.
 	ValueKind ValueKind `json:"-"`
 	// Bound is what a rule about the run compared Value with; see the reasons.

@@ -1,7 +1,8 @@
 package evaluate
 
 // This file judges the memory of the servers. A new server keeps the blocks that it has received in the last seconds, so its
-// need depends on the speed of the copy and on the size of the streams. Where a check does not show those, the need is a range.
+// need depends on the speed of the copy and on the size of the streams. Where a check does not show those, they count with their
+// worst case. The need also scatters, so a limit fails only below the low end of its range, and passes only from the high end.
 
 import (
 	"fmt"
@@ -12,10 +13,12 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
+	"storebench/internal/text/units"
 )
 
 // The reasons of RuleMemory, if the limit is not certainly too low.
 const (
+	WithinRange     Reason = "within-range"
 	LacksGoMemLimit Reason = "lacks-gomemlimit"
 	LowGoMemLimit   Reason = "low-gomemlimit"
 	UnknownSize     Reason = "unknown-size"      // the limit is too low if the streams of unknown size are large
@@ -40,7 +43,7 @@ func copySpeedOf(run *results.Run, metric metrics.Metric) (fastest copySpeed) {
 
 // volumeCopySpeed returns the speed of one volume. A copy also runs on burst credits, so the limits of a type do not lower it.
 func volumeCopySpeed(run *results.Run, metric metrics.Metric) (s copySpeed) {
-	seconds := workload.ReceivedBlockTime.Seconds()
+	seconds := workload.HeldBlockTime.Seconds()
 	together := capacityOf(metric, run.Rounds.Readings(metric))
 	alone := capacityOf(metric, aloneReadings(run, metric))
 	for _, r := range slices.Concat(together.Readings, alone.Readings) {
@@ -91,12 +94,12 @@ func enoughMemory(run *results.Run) []Finding {
 	measured := memoryNeed(run, func(s copySpeed) float64 { return s.least })
 	most := MemoryNeedOf(run)
 
-	load := compareMemory(server, most.LeastSteady, most.LeastSteady, most.Steady)
+	load := compareMemory(server, most.Steady, most.Steady)
 	hasLowGoMemLimit := server.GoMemLimit > 0 && float64(server.GoMemLimit) < most.LeastGoMemLimit()
-	if hasLowGoMemLimit && load.Outcome.Status() <= results.Warn {
+	if hasLowGoMemLimit && load.Outcome.Status() <= results.Warn && load.Reason != WithinRange {
 		load = Finding{Rule: RuleMemory, Outcome: Warned, Reason: LowGoMemLimit, Value: new(float64(server.GoMemLimit)), Bound: most.LeastGoMemLimit()}
 	}
-	replacement := compareMemory(server, measured.LeastCatchup, most.LeastCatchup, most.Catchup)
+	replacement := compareMemory(server, measured.Catchup, most.Catchup)
 	replacement.duringCatchup = true
 	if !run.Workload.Replicated() {
 		replacement.Outcome = Skipped
@@ -104,23 +107,27 @@ func enoughMemory(run *results.Run) []Finding {
 	return slices.DeleteFunc([]Finding{load, replacement}, func(f Finding) bool { return !f.IsProblem() })
 }
 
-// compareMemory compares the memory limit of a server with a range of needs. least is for the speed that was measured and the
-// streams of known size, atTopSpeed for any speed that the volumes may have, and most also for large streams.
-func compareMemory(server workload.Server, least, atTopSpeed, most workload.MemoryLimits) Finding {
+// compareMemory compares the memory limit of a server with its need. measured is for the speed that was measured, and most for
+// any speed that the volumes may have.
+func compareMemory(server workload.Server, measured, most workload.MemoryRange) Finding {
 	limit := float64(server.Memory)
-	f := Finding{Rule: RuleMemory, Outcome: Inconclusive, Value: &limit, Bound: most.WithGoMemLimit}
+	f := Finding{Rule: RuleMemory, Outcome: Inconclusive, Value: &limit, Low: most.Low.WithGoMemLimit, Bound: most.WithGoMemLimit}
 	switch {
 	case !server.HasMemoryLimit():
 		f.Outcome = Skipped
-	case limit < least.WithGoMemLimit:
+	case limit < measured.LowIfEmpty.WithGoMemLimit:
 		f.Outcome = Failed
-	case limit < atTopSpeed.WithGoMemLimit:
+	case limit < most.LowIfEmpty.WithGoMemLimit:
 		f.Reason = UnknownTopSpeed
-	case limit < most.WithGoMemLimit:
+	case limit < most.Low.WithGoMemLimit:
 		f.Reason = UnknownSize
+	case limit < most.WithGoMemLimit:
+		f.Outcome = Warned
+		f.Reason = WithinRange
 	case limit < most.WithoutGoMemLimit && !server.LimitsGarbage():
 		f.Outcome = Warned
 		f.Reason = LacksGoMemLimit
+		f.Low = most.Low.WithoutGoMemLimit
 		f.Bound = most.WithoutGoMemLimit
 	default:
 		f.Outcome = Passed
@@ -134,6 +141,10 @@ func memoryProblem(_ *results.Run, f Finding) Claim {
 		return Claim{Statement: "the servers' GOMEMLIMIT may be too low for the workload"}
 	case f.duringCatchup && f.Outcome == Failed:
 		return Claim{Statement: "a new server would have too little memory to catch up"}
+	case f.duringCatchup && f.Outcome == Warned:
+		return Claim{Statement: "a new server may be killed for lack of memory"}
+	case f.Outcome == Warned:
+		return Claim{Statement: "the servers may be killed for lack of memory"}
 	case f.duringCatchup:
 		return Claim{Statement: "a new server may have too little memory to catch up"}
 	case f.Outcome == Failed:
@@ -145,6 +156,7 @@ func memoryProblem(_ *results.Run, f Finding) Claim {
 // memoryConditions has the case in which a server needs the Bound of a finding, for each reason.
 var memoryConditions = map[Reason]string{
 	"":              "even with GOMEMLIMIT",
+	WithinRange:     "even with GOMEMLIMIT",
 	LacksGoMemLimit: "without a suitable GOMEMLIMIT",
 	UnknownSize:     "if the streams of unknown size are large",
 	UnknownTopSpeed: "if a copy is faster than the rate that was measured",
@@ -154,12 +166,20 @@ func memoryEvidence(_ *results.Run, f Finding) string {
 	if f.Reason == LowGoMemLimit {
 		return fmt.Sprintf("Under its load, a server needs a GOMEMLIMIT of up to %s, and has %s", formatBytes(f.Bound), formatBytes(*f.Value))
 	}
-	return fmt.Sprintf("A server needs up to %s %s, and its limit is %s", formatBytes(f.Bound), memoryConditions[f.Reason], formatBytes(*f.Value))
+	return fmt.Sprintf("A server needs %s %s, and its limit is %s", FormatMemoryRange(f.Low, f.Bound), memoryConditions[f.Reason], formatBytes(*f.Value))
+}
+
+// FormatMemoryRange returns a text such as "1.1 to 2.2 GiB" for some bytes.
+func FormatMemoryRange(low, high float64) string {
+	return units.JoinRange(formatBytes(low), formatBytes(high))
 }
 
 func memoryImpact(_ *results.Run, f Finding) string {
 	if f.Reason == LowGoMemLimit {
-		return "A server may spend its CPUs on garbage collections, and lose its leaders"
+		return "A server may spend its CPUs on garbage collections, so that publishes time out and it loses its leaders"
+	}
+	if f.duringCatchup {
+		return "The kernel may kill the new server again and again until its copy ends, and may kill its leaders too"
 	}
 	return "The kernel may kill the server for its memory, and do so again after each restart"
 }
@@ -172,6 +192,8 @@ func settleMemory(run *results.Run, f Finding) string {
 		return ""
 	case !run.Workload.SizeKnown():
 		return "give the size of the streams with --stored, because small ones need less"
+	case f.Reason == WithinRange && run.Rehearsal == nil:
+		return settleByRehearsal
 	case !f.duringCatchup, !isLowerBound, run.StoppedEarly && TopCopySpeed(run, 1) == 0:
 		return ""
 	case run.KnownType().Name == "":

@@ -14,9 +14,9 @@ import (
 
 // memoryRun returns a check of 32 streams with 8 GB, on a volume with 125 MB/s. Only its memory can be a problem.
 //
-// Under its load, a server needs 128 MiB, 8 MiB for its assets and 1.5 blocks of 8 MiB for each stream. That is 520 MiB, which
-// is rounded up to 640. A new server also keeps what it has received in 15 s, which is 1,788 MiB, and so needs 2.3 GiB.
-// Without GOMEMLIMIT, those needs are 2.3 GiB and 7 GiB.
+// Under its load, a server needs 48 MiB, 8 MiB for its assets, 24 MiB for the publishes of 12 s and 1.5 blocks of 8 MiB for
+// each stream. That is just over 464 MiB, so the range is 240 to 480 MiB. A new server also keeps what it has received in 12 s,
+// which is 1,431 MiB, and so needs 960 MiB to 1.9 GiB. Without GOMEMLIMIT, the high ends are 1.2 GiB and 5.9 GiB.
 func memoryRun(t *testing.T, server workload.Server) *results.Run {
 	t.Helper()
 	run := runtest.Limited(t, runtest.Rates{IOPS: 3000, Throughput: 125e6})
@@ -52,6 +52,7 @@ func TestMemory(t *testing.T) {
 	}
 	var none problem
 	tooLow := problem{outcome: Failed}
+	mayBeTooLow := problem{Warned, WithinRange}
 	oneReplica := func(run *results.Run) { run.Workload.Streams[0].Replicas = 1 }
 	unknownSize := func(run *results.Run) { run.Workload.Streams[0].Stored = 0 }
 	lowerBound := withThroughput(func(metric metrics.Metric) measure.Round {
@@ -63,7 +64,7 @@ func TestMemory(t *testing.T) {
 		lowerBound(run)
 		run.SetVolumeType("gp3", 0)
 	}
-	// A second at twice the rate adds 119 MiB to the blocks of 15 s, so a new server needs 2.4 GiB rather than 4 GiB.
+	// A second at twice the rate adds 119 MiB to the blocks of 12 s, so a new server needs 1,008 MiB to 2 GiB.
 	secondOfCredit := withThroughput(func(metric metrics.Metric) measure.Round {
 		return runtest.Saturated(metric, append([]float64{250e6}, slices.Repeat([]float64{125e6}, 11)...)...)
 	})
@@ -72,35 +73,41 @@ func TestMemory(t *testing.T) {
 		change            func(*results.Run)
 		load, replacement problem
 	}{
-		"no limit":                    {},
-		"an assumed limit":            {server: workload.Server{Memory: gib / 4, MemoryAssumed: true}},
-		"just enough":                 {server: limitedTo(2356)},
-		"enough even for the garbage": {server: workload.Server{Memory: 7 * gib}},
-		"too low for a replacement":   {server: limitedTo(2354), replacement: tooLow},
-		"just enough for the load":    {server: limitedTo(640), replacement: tooLow},
-		"too low for the load":        {server: limitedTo(639), load: tooLow, replacement: tooLow},
+		"no limit":                     {},
+		"an assumed limit":             {server: workload.Server{Memory: gib / 4, MemoryAssumed: true}},
+		"at the high end":              {server: limitedTo(1946)},
+		"enough even for the garbage":  {server: workload.Server{Memory: 6 * gib}},
+		"below the high end":           {server: limitedTo(1945), replacement: mayBeTooLow},
+		"at the low end":               {server: limitedTo(960), replacement: mayBeTooLow},
+		"too low for a replacement":    {server: limitedTo(959), replacement: tooLow},
+		"just enough for the load":     {server: limitedTo(480), replacement: tooLow},
+		"perhaps too low for the load": {server: limitedTo(240), load: mayBeTooLow, replacement: tooLow},
+		"too low for the load":         {server: limitedTo(239), load: tooLow, replacement: tooLow},
 
-		"R1 needs no replacement": {server: limitedTo(640), change: oneReplica},
-		"R1 fails like R3":        {server: limitedTo(639), change: oneReplica, load: tooLow},
+		"R1 needs no replacement": {server: limitedTo(480), change: oneReplica},
+		"R1 fails like R3":        {server: limitedTo(239), change: oneReplica, load: tooLow},
 
 		"without GOMEMLIMIT":           {server: workload.Server{Memory: 4 * gib}, replacement: problem{Warned, LacksGoMemLimit}},
 		"GOMEMLIMIT at the limit":      {server: workload.Server{Memory: 4 * gib, GoMemLimit: 4 * gib}, replacement: problem{Warned, LacksGoMemLimit}},
-		"R1 without GOMEMLIMIT":        {server: workload.Server{Memory: 2 * gib}, change: oneReplica, load: problem{Warned, LacksGoMemLimit}},
-		"GOMEMLIMIT below live data":   {server: workload.Server{Memory: 64 * gib, GoMemLimit: 479 << 20}, load: problem{Warned, LowGoMemLimit}},
-		"a low GOMEMLIMIT alone":       {server: workload.Server{GoMemLimit: 479 << 20}, load: problem{Warned, LowGoMemLimit}},
-		"a sufficient GOMEMLIMIT only": {server: workload.Server{GoMemLimit: 480 << 20}},
+		"R1 without GOMEMLIMIT":        {server: workload.Server{Memory: gib}, change: oneReplica, load: problem{Warned, LacksGoMemLimit}},
+		"GOMEMLIMIT below live data":   {server: workload.Server{Memory: 64 * gib, GoMemLimit: 359 << 20}, load: problem{Warned, LowGoMemLimit}},
+		"a low GOMEMLIMIT alone":       {server: workload.Server{GoMemLimit: 359 << 20}, load: problem{Warned, LowGoMemLimit}},
+		"a sufficient GOMEMLIMIT only": {server: workload.Server{GoMemLimit: 360 << 20}},
 
-		"too low for large streams":    {server: limitedTo(1024), change: unknownSize, replacement: problem{Inconclusive, UnknownSize}},
-		"too low for their load":       {limitedTo(256), unknownSize, problem{Inconclusive, UnknownSize}, problem{Inconclusive, UnknownSize}},
-		"too low for empty streams":    {limitedTo(128), unknownSize, tooLow, tooLow},
-		"enough for streams of a size": {server: limitedTo(2356), change: unknownSize},
+		"too low for large streams":    {server: limitedTo(959), change: unknownSize, replacement: problem{Inconclusive, UnknownSize}},
+		"within their range":           {server: limitedTo(960), change: unknownSize, replacement: mayBeTooLow},
+		"too low for their load":       {limitedTo(128), unknownSize, problem{Inconclusive, UnknownSize}, problem{Inconclusive, UnknownSize}},
+		"too low for empty streams":    {limitedTo(32), unknownSize, tooLow, tooLow},
+		"enough for streams of a size": {server: limitedTo(1946), change: unknownSize},
 
-		"a lower bound":                {server: limitedTo(4096), change: lowerBound, replacement: problem{Inconclusive, UnknownTopSpeed}},
-		"too low for the lower bound":  {server: limitedTo(2048), change: lowerBound, replacement: tooLow},
-		"the type bounds it":           {server: limitedTo(4096), change: lowerBoundOfGP3},
-		"enough to copy all at once":   {server: limitedTo(8192), change: lowerBound},
-		"too low with a saved second":  {server: limitedTo(2356), change: secondOfCredit, replacement: problem{Inconclusive, UnknownTopSpeed}},
-		"enough with the saved second": {server: limitedTo(2458), change: secondOfCredit},
+		"a lower bound":                 {server: limitedTo(1536), change: lowerBound, replacement: problem{Inconclusive, UnknownTopSpeed}},
+		"within the range of any speed": {server: limitedTo(4096), change: lowerBound, replacement: mayBeTooLow},
+		"too low for the lower bound":   {server: limitedTo(959), change: lowerBound, replacement: tooLow},
+		"the type bounds it":            {server: limitedTo(4096), change: lowerBoundOfGP3},
+		"enough to copy all at once":    {server: limitedTo(8192), change: lowerBound},
+		"too low with a saved second":   {server: limitedTo(960), change: secondOfCredit, replacement: problem{Inconclusive, UnknownTopSpeed}},
+		"perhaps too low with it":       {server: limitedTo(1946), change: secondOfCredit, replacement: mayBeTooLow},
+		"enough with the saved second":  {server: limitedTo(2048), change: secondOfCredit},
 	} {
 		run := memoryRun(t, tt.server)
 		if tt.change != nil {
@@ -142,7 +149,7 @@ func TestTooLittleMemoryIsNoFaultOfAVolume(t *testing.T) {
 
 // A copy is as fast as the best of the volumes allows, whichever decides the verdict.
 func TestFastestVolumeSetsTheMemory(t *testing.T) {
-	server := limitedTo(2356)
+	server := limitedTo(1024) // within the range of the slower volume
 	fast := memoryRun(t, server)
 	withThroughput(func(m metrics.Metric) measure.Round { return runtest.Round(measure.Value(m, 250e6)) })(fast)
 	if v := OfCheck(runtest.Join(memoryRun(t, server), fast)).Verdict; v.Status != fail || !v.Has(RuleMemory) {

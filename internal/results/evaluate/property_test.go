@@ -84,7 +84,7 @@ func inputsOf(f Finding) []metrics.Metric {
 	case metrics.WritebackWait:
 		return []metrics.Metric{metrics.WriteThroughput}
 	case metrics.ReplacementWait:
-		return []metrics.Metric{metrics.ReadThroughput, metrics.CatchupBlockLoad}
+		return []metrics.Metric{metrics.ReadThroughput, metrics.CatchupBlockWrite}
 	case metrics.ReplacementTime:
 		return []metrics.Metric{metrics.ReadThroughput, metrics.WriteThroughput}
 	case metrics.FsyncSlowdown: // it depends on the order of latencies in time; see TestSlowPeriods

@@ -197,7 +197,7 @@ func forOtherSetup(run *results.Run, problems []Finding) (remaining []Finding) {
 	for _, f := range problems {
 		isOfMemory := f.Bottleneck != nil && f.Bottleneck.Resource == MemoryBottleneck
 		switch {
-		case hasOtherLoad && isWaitForVolume(f) && run.Rehearsal.Verification != nil: // see overruledReplacement
+		case hasOtherLoad && isWaitForVolume(f) && run.Rehearsal.Verification != nil: // see overruleReplacement
 			continue
 		case f.Reason == MissingMessages:
 		case hasOtherLoad, hasOtherMemory && isOfMemory:

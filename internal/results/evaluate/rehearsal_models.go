@@ -86,16 +86,15 @@ func asRehearsed(run *results.Run) *results.Run {
 	return &rehearsed
 }
 
-// overruledReplacement returns the wait and the time of the modeled replacement on a volume, as its rehearsal corrects them.
-func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait, seconds float64) {
-	wait, seconds = modeled.Wait, modeled.Seconds
+// overruleReplacement corrects the wait and the time of the modeled replacement on a volume by its rehearsal.
+func overruleReplacement(run *results.Run, modeled *workload.Replacement) {
 	p, isWhole := rehearsedReplacement(run)
 	if p == nil {
-		return wait, seconds
+		return
 	}
 	before := modeledReplacement(asRehearsed(run))
 	if before == nil {
-		return wait, seconds
+		return
 	}
 	r := run.Rehearsal
 	if isWhole && r.FullBytes > 0 && !before.Never && !modeled.Never {
@@ -104,7 +103,7 @@ func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait,
 		if r.Reduced {
 			atFullSize += p.Copying * max(0, float64(r.FullBytes)/float64(p.Copied)-1)
 		}
-		seconds = results.Extrapolate(atFullSize, before.Seconds, modeled.Seconds)
+		modeled.Seconds = results.Extrapolate(atFullSize, before.Seconds, modeled.Seconds)
 	}
 
 	longest := results.WarnPromise.Ack.Seconds() // at which a client gave up
@@ -117,13 +116,12 @@ func overruledReplacement(run *results.Run, modeled workload.Replacement) (wait,
 	isExact := isWhole && p.Acks.Lost() == 0 && standsForVolume(testedRun(run), p)
 	switch {
 	case isExact && (isOwnFault || !f.IsProblem()):
-		wait = observed
+		setWait(run, modeled, observed, observed)
 	case isOwnFault:
-		wait = max(wait, observed)
+		setWait(run, modeled, max(modeled.LowWait, observed), max(modeled.Wait, observed))
 	case isExact: // this volume has caused at most that wait
-		wait = min(wait, observed)
+		setWait(run, modeled, min(modeled.LowWait, observed), min(modeled.Wait, observed))
 	}
-	return wait, seconds
 }
 
 // ServerName returns the name of the volume of a server in the rehearsal of a run.
@@ -150,7 +148,8 @@ func memoryNeed(run *results.Run, end func(copySpeed) float64) workload.MemoryNe
 	reads, writes := speedsOf(tested)
 	rehearsed := rehearsedReads(tested, p, reads)
 	before := tested.Workload.MemoryNeed(rehearsed, writes)
-	sufficed := memoryThatSufficed(r)
+	// The clients of a rehearsal send no message IDs.
+	sufficed := memoryThatSufficed(r) + workload.Sum(tested.Workload, workload.StreamGroup.MessageIDMemory)
 	observed := results.Extrapolate(sufficed, before.Catchup.WithGoMemLimit, need.Catchup.WithGoMemLimit)
 	collectsLate := !run.Workload.Server.LimitsGarbage()
 	if collectsLate {
@@ -165,13 +164,17 @@ func memoryNeed(run *results.Run, end func(copySpeed) float64) workload.MemoryNe
 	if !isWhole || lackedMemory {
 		return need
 	}
-	for _, limits := range []*workload.MemoryLimits{&need.Steady, &need.LeastSteady, &need.Catchup, &need.LeastCatchup} {
+	for _, limits := range slices.Concat(endsOf(&need.Steady), endsOf(&need.Catchup)) {
 		limits.WithGoMemLimit = min(limits.WithGoMemLimit, observed)
 		if collectsLate && !r.Reduced { // garbage can go on growing for minutes
 			limits.WithoutGoMemLimit = min(limits.WithoutGoMemLimit, observed)
 		}
 	}
 	return need
+}
+
+func endsOf(m *workload.MemoryRange) []*workload.MemoryLimits {
+	return []*workload.MemoryLimits{&m.MemoryLimits, &m.Low, &m.LowIfEmpty}
 }
 
 // memoryThatSufficed returns the lowest limit with which the servers of a rehearsal would have run as they did.

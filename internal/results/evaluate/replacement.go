@@ -7,7 +7,7 @@ package evaluate
 import (
 	"fmt"
 	"math"
-	"slices"
+	"strings"
 
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/profiles/workload"
@@ -64,36 +64,39 @@ func ReplacementOf(run *results.Run) *workload.Replacement {
 	if r == nil {
 		return nil
 	}
-	wait, seconds := overruledReplacement(run, *r)
-	setWait(run, r, wait)
-	r.Seconds = seconds
+	overruleReplacement(run, r)
 	return r
 }
 
-// modeledReplacement is ReplacementOf without a rehearsal. The wait is the measured one if that is longer than the model's.
+// modeledReplacement is ReplacementOf without a rehearsal. If the run has measured a longer wait than the model's, the range
+// ends there.
 func modeledReplacement(run *results.Run) *workload.Replacement {
 	volumes, ok := catchupVolumesOf(run)
 	if !ok || !run.Workload.Replicated() {
 		return nil
 	}
 	r := run.Workload.Replacement(volumes)
-	setWait(run, &r, max(r.Wait, observedWait(run, r.Wait)))
+	observed := observedWait(run, r.Wait)
+	setWait(run, &r, max(r.LowWait, observed/workload.WaitScatter), max(r.Wait, observed))
 	return &r
 }
 
-// setWait changes the wait of a replacement on the volume of a run, with the reads that explain it.
-func setWait(run *results.Run, r *workload.Replacement, wait float64) {
-	if wait == r.Wait {
+// setWait changes the range of the wait of a replacement on the volume of a run, with the reads that explain it.
+func setWait(run *results.Run, r *workload.Replacement, low, high float64) {
+	r.LowWait = low
+	if high == r.Wait {
 		return
 	}
 	volumes, _ := catchupVolumesOf(run) // r exists
-	r.Reads.Work = wait / workload.Task{Load: r.Reads.Load, Work: 1}.Seconds(volumes.Reads)
-	r.Wait = wait
+	r.Reads = workload.Task{Load: volumes.Utilization * volumes.Reads, Work: 1}
+	r.Reads.Work = high / r.Reads.Seconds(volumes.Reads)
+	r.Wait = high
 }
 
-// observedWait returns the longest wait that the catch-up of a run shows, or 0 without one. modeled is the wait of the model.
+// observedWait returns the longest wait of a publish during the catch-up of a run, or 0 without one. modeled is the wait of
+// the model.
 func observedWait(run *results.Run, modeled float64) float64 {
-	measured := longestOf(catchupReadings(run))
+	measured := longestOf(run.Rounds.Readings(metrics.CatchupBlockWrite))
 	tested := testedRun(run)
 	if tested == run || measured == 0 {
 		return measured
@@ -115,26 +118,30 @@ func longestOf(readings measure.Readings) (seconds float64) {
 	return seconds
 }
 
-// catchupReadings returns the waits that a run has measured during its catch-up.
-func catchupReadings(run *results.Run) measure.Readings {
-	return slices.Concat(run.Rounds.Readings(metrics.CatchupBlockLoad), run.Rounds.Readings(metrics.CatchupBlockWrite))
-}
+func lowWait(r *workload.Replacement) float64  { return r.LowWait }
+func highWait(r *workload.Replacement) float64 { return r.Wait }
 
-// replacementWait derives the longest wait of a publish. If the run has a step with a catch-up, that must have run.
-func replacementWait(run *results.Run) (derivation, bool) {
-	r := ReplacementOf(run)
-	measured := catchupReadings(run)
-	step := run.StepOf(metrics.ReplacementWait)
-	ranCatchup := len(measured) > 0 || !step.Measures(metrics.CatchupBlockLoad) || hasGivenSpeed(run)
-	if r == nil || step.Skipped || !ranCatchup {
-		return derivation{}, false
+// replacementWait returns the function that derives one end of the longest wait of a publish. If the run has a step with a
+// catch-up, that must have run.
+func replacementWait(end func(*workload.Replacement) float64) deriver {
+	return func(run *results.Run) (derivation, bool) {
+		r := ReplacementOf(run)
+		step := run.StepOf(metrics.ReplacementWait)
+		sentStreams := len(run.Rounds.Readings(metrics.CatchupBlockLoad)) > 0
+		ranCatchup := sentStreams || !step.Measures(metrics.CatchupBlockLoad) || hasGivenSpeed(run)
+		if r == nil || step.Skipped || !ranCatchup {
+			return derivation{}, false
+		}
+		reads := SustainedCapacityOf(run, metrics.ReadThroughput)
+		d := derivation{value: end(r), capacity: reads, wait: &Wait{r.Reads, reads.Value * WholeBackendFactor(run, reads)}}
+		if writes := SustainedCapacityOf(run, metrics.WriteThroughput); r.FallsBehind() && writes.AtLeast {
+			d.capacity = writes // faster writes would leave more time for reads
+		}
+		if measured := run.Rounds.Readings(metrics.CatchupBlockWrite); len(measured) > 0 && r.Wait == longestOf(measured) {
+			d.capacity = Capacity{Metric: metrics.CatchupBlockWrite, Readings: measured}
+		}
+		return d, true
 	}
-	reads := SustainedCapacityOf(run, metrics.ReadThroughput)
-	d := derivation{value: r.Wait, capacity: reads, wait: &Wait{r.Reads, reads.Value * WholeBackendFactor(run, reads)}}
-	if len(measured) > 0 && r.Wait == longestOf(measured) {
-		d.capacity = Capacity{Metric: metrics.CatchupBlockLoad, Readings: measured}
-	}
-	return d, true
 }
 
 // replacementTime derives the time of a replacement, which is infinite if that never ends.
@@ -154,24 +161,70 @@ func replacementTime(run *results.Run) (derivation, bool) {
 	return d, true
 }
 
+// IsWithinRange reports whether the threshold of f lies between the ends of a predicted range, so that a rehearsal may pass it.
+func (f Finding) IsWithinRange() bool { return f.Outcome == Warned && f.Low > 0 && f.Threshold.Passes(f.Low) }
+
+// MayTimeOut reports whether f is about a replacement in which publishes may time out.
+func (f Finding) MayTimeOut() bool {
+	return f.Metric() == metrics.ReplacementWait && f.Value != nil && *f.Value >= results.WarnPromise.Ack.Seconds()
+}
+
+func replacementWaitProblem(_ *results.Run, f Finding) Claim {
+	if f.IsWithinRange() {
+		return Claim{Predicate: "may have too little throughput to replace a server"}
+	}
+	return Claim{Predicate: "has too little throughput to replace a server"}
+}
+
 func replacementWaitEvidence(run *results.Run, f Finding) string {
 	c := run.Workload.Catchup()
-	text := fmt.Sprintf("A leader reads old blocks of %s at once, %s in all. Publishes wait up to %s",
-		units.Plural(c.Streams, "stream"), formatBytes(c.Burst), units.FormatElapsed(*f.Value))
-	if f.LimitedBy == metrics.CatchupBlockLoad {
-		return text + ", as was measured"
+	text := fmt.Sprintf("A leader reads old blocks of %s at once, %s in all. ", units.Plural(c.Streams, "stream"), formatBytes(c.Burst))
+	throughput := fmt.Sprintf("since %s %s for reads", hasOrSustains(run, f), formatThroughput(f.Wait.Throughput))
+	switch {
+	case f.LimitedBy == metrics.CatchupBlockWrite:
+		return text + "A publish waited " + units.FormatElapsed(*f.Value) + " meanwhile"
+	case f.Wait.Ahead > 0:
+		return text + "That leaves the busiest stream too few reads to delete its oldest messages, " + throughput
 	}
-	return fmt.Sprintf("%s, since %s %s for reads", text, hasOrSustains(run, f), formatThroughput(f.Wait.Throughput))
+	return text + "Publishes wait up to " + units.FormatElapsed(*f.Value) + ", " + throughput
 }
 
 func replacementWaitImpact(_ *results.Run, f Finding) string {
-	if f.Outcome == Warned {
-		return "Acks take seconds while a new server catches up"
+	timeout := results.WarnPromise.Ack.Seconds()
+	switch {
+	case f.Low >= timeout && f.Wait.Ahead > 0:
+		return "While a new server catches up, that stream falls behind, publishes time out, and leaders may be lost"
+	case f.Low >= timeout:
+		return "Publishes time out while a new server catches up"
+	case f.MayTimeOut():
+		return "While a new server catches up, publishes may time out, and a stream may have to elect a leader"
 	}
-	return "Publishes time out while a new server catches up"
+	return "Acks may take seconds while a new server catches up"
 }
 
-func sendFewerStreams(run *results.Run, f Finding) string {
+// settleByRehearsal is the way to replace a predicted range by an observation.
+const settleByRehearsal = "settle it with `check --rehearse`"
+
+// settleReplacementWait returns the two most useful alternatives to a faster volume.
+func settleReplacementWait(run *results.Run, f Finding) string {
+	const most = 2
+	var fixes []string
+	if !run.Workload.Catchup().SizeKnown {
+		fixes = append(fixes, "give the size of the streams with --stored if they are small")
+	}
+	if f.IsWithinRange() && run.Rehearsal == nil {
+		fixes = append(fixes, settleByRehearsal)
+	}
+	if f.Wait.Ahead > 0 {
+		fixes = append(fixes, "spread the messages of the busiest stream over more streams")
+	} else {
+		fixes = append(fixes, acceptWait(run, f))
+	}
+	return strings.Join(fixes[:min(len(fixes), most)], ", or ")
+}
+
+// acceptWait returns the fix that raises the threshold above the wait.
+func acceptWait(run *results.Run, f Finding) string {
 	// The threshold must also hold at the low end of the volume's rates, and a lower one would leave the warning in place.
 	slowest := *run
 	slowest.Assumed.Rates = results.LowestRates
@@ -179,11 +232,7 @@ func sendFewerStreams(run *results.Run, f Finding) string {
 	if r := ReplacementOf(&slowest); r != nil {
 		accepted = max(accepted, math.Ceil(workload.Margin*r.Wait))
 	}
-	fix := fmt.Sprintf("accept that wait with `--threshold '%s<%.0fs'`", f.Metric(), accepted)
-	if !run.Workload.Catchup().SizeKnown {
-		return "give the size of the streams with --stored if they are small, or " + fix
-	}
-	return fix
+	return fmt.Sprintf("accept that wait with `--threshold '%s<%.0fs'`", f.Metric(), accepted)
 }
 
 func replacementTimeEvidence(run *results.Run, f Finding) string {

@@ -9,7 +9,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict. Profiles have their own versions.
-const Rules = 43
+const Rules = 44
 
 // table has every check. Its rules run in this order.
 var table []Check
@@ -44,11 +44,12 @@ func workloadChecks() []Check {
 			NeedsFasterVolume: true, Fix: needLessThroughput,
 		},
 		{
-			Name: string(metrics.ReplacementWait), Kind: Shortage, derive: replacementWait, ofReplacement: true,
-			Problem:           ofTarget("has too little throughput to replace a server"),
+			Name: string(metrics.ReplacementWait), Kind: Shortage, ofReplacement: true,
+			derive: replacementWait(highWait), deriveLow: replacementWait(lowWait),
+			Problem:           replacementWaitProblem,
 			Evidence:          replacementWaitEvidence,
 			Impact:            replacementWaitImpact,
-			NeedsFasterVolume: true, Fix: sendFewerStreams,
+			NeedsFasterVolume: true, Fix: settleReplacementWait,
 		},
 		{
 			Name: string(metrics.BackendUtilization), derive: backendUtilization,

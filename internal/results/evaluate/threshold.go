@@ -104,11 +104,12 @@ func (c *decision) decide() {
 		c.requireEvidence()
 	case c.Outcome == Failed && c.exceededOnlyBySaturation():
 		c.setInconclusive(OwnSaturation)
-	case c.Outcome == Failed:
+	case c.IsFault():
 		c.Exceeding = c.violating()
 		c.Cause = new(c.findCause())
 		if c.LimitedByCPUs() {
-			c.setInconclusive(CPUContention)
+			c.doubt()
+			c.Reason = CPUContention
 		}
 	case c.Outcome == NotMeasured && aboutClusterServer:
 		c.Cause = new(c.findCause()) // explains why the server has no probe
@@ -144,7 +145,7 @@ func (c *decision) compare() {
 	c.collectValues()
 	switch {
 	case t.Metric.Is(metrics.Derived):
-		c.compareDerived(c.Check().derive)
+		c.compareRange(c.Check().deriveLow, c.Check().derive)
 	case len(c.Readings) == 0 && c.run.StepOf(t.Metric).Skipped:
 		c.Outcome = Skipped
 	case len(c.Readings) == 0:
@@ -200,6 +201,31 @@ func (c *decision) compareRate() {
 	c.compareValue(capacity.Value)
 	c.applyCapacityCaveats(capacity, c.violating())
 	c.requireBothEnds(capacity.Low, capacity.High)
+}
+
+// compareRange compares a value that scatters from low to high, or is exact if low is nil. It passes only if its high end passes,
+// and fails only if its low end fails. In between, it is a warning.
+func (c *decision) compareRange(low, high deriver) {
+	atLow := *c
+	c.compareDerived(high)
+	if low == nil || c.Value == nil {
+		return
+	}
+	atLow.compareDerived(low)
+	if atLow.Value == nil {
+		return
+	}
+	c.Low = *atLow.Value
+	switch {
+	case c.Outcome == Passed, c.Outcome == Inconclusive && c.Threshold.Level == profiles.LevelWarn:
+	case atLow.Outcome == Passed && c.Outcome == Inconclusive:
+		c.Outcome = Undecided
+	case atLow.Outcome == Passed, c.Threshold.Level == profiles.LevelWarn:
+		c.Outcome = Warned
+	case atLow.Outcome == Inconclusive:
+		c.setInconclusive(atLow.Reason)
+		c.Bound = atLow.Bound
+	}
 }
 
 // compareDerived compares a value that is computed, such as that of a metrics.Derived metric. It has no readings of its own, so

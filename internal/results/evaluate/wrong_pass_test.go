@@ -42,7 +42,7 @@ func TestSavedWrongPasses(t *testing.T) {
 		{"verdicts/lvm-queue", "", 0, fail, "writeback_wait"},
 		{"verdicts/shared-collapse", "", 0, inconclusive, "iops_share"},
 		{"verdicts/stall-hides-fall", "", 0, inconclusive, "iops_share"},
-		{"verdicts/reduced-catchup", "", 0, fail, "server-memory"},
+		{"verdicts/reduced-catchup", "", 0, inconclusive, "catchup_memory"},
 		{"released/second/throttled-member", "", 0, fail, "iops_share"},
 		{"corpus/sync-always", "gp2", 10 * gib, fail, "iops_share"},
 	} {

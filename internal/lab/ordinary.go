@@ -1,0 +1,123 @@
+//go:build linux
+
+package main
+
+// This file has the blind test on ordinary clusters. Its cases were generated after the models and the thresholds were fixed.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"storebench/internal/results/capacity"
+	"storebench/internal/results/evaluate"
+)
+
+const (
+	// ordinarySeed generates the cases of the published test.
+	ordinarySeed  = 20270109
+	ordinaryCases = 24
+)
+
+func newOrdinaryCmd(r *runner) *cobra.Command {
+	const short = "Compare check and plan with two rehearsals, on 24 ordinary clusters (root and fio; 7 min per case)"
+	var seed uint64
+	var saveDir string
+	cmd := r.command("ordinary", short, func(context.Context) (cases []testCase, _ error) {
+		for _, v := range ordinaryVolumes {
+			cases = append(cases, testCase{"fio: " + v.String(), fmt.Sprintf("median fsync within 1.5× of %v", v.fsync), v.confirmFsync})
+		}
+		for i := range ordinaryCases {
+			v := ordinaryVolumes[i%len(ordinaryVolumes)]
+			w := ordinaryWorkload(rand.New(rand.NewPCG(seed, uint64(i))))
+			c := ordinaryCluster{deployment{w, v.spec(), v.pooled}, []string{"--volume-type", v.kind, "--volume-size", v.size}}
+			run := func(ctx context.Context, t trial) (observation, error) { return c.compare(ctx, r, t, saveDir) }
+			cases = append(cases, testCase{fmt.Sprintf("%d: %s: %s", i+1, v, describeOrdinary(w)), keepsPromise, run})
+		}
+		return cases, nil
+	})
+	cmd.Flags().Uint64Var(&seed, "seed", ordinarySeed, "generate the clusters with seed `N`; a blind test needs a new one")
+	cmd.Flags().StringVar(&saveDir, "save", "", "keep each result in `DIR`")
+	return cmd
+}
+
+// confirmFsync compares the median fsync that fio measures with the intended one.
+func (v ordinaryVolume) confirmFsync(ctx context.Context, _ trial) (observation, error) {
+	const tolerance = 1.5
+	median, err := v.spec().fioFsync(ctx, 0.5)
+	isIntended := math.Abs(math.Log(median/v.fsync.Seconds())) <= math.Log(tolerance)
+	return observation{fmt.Sprintf("%.1f ms", 1e3*median), correctIf(isIntended)}, err
+}
+
+// ordinaryCluster is a deployment with the flags that name its volumes.
+type ordinaryCluster struct {
+	deployment
+	volumeFlags []string
+}
+
+// compare grades the verdict of a check by the worse of two rehearsals. The check is over before the first one begins.
+func (c ordinaryCluster) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
+	planned, err := c.plan(ctx, r, t)
+	if err != nil {
+		return observation{}, err
+	}
+	file, first, err := c.rehearse(ctx, r, t, c.volumeFlags...)
+	if err == nil {
+		err = t.save(file, saveDir)
+	}
+	if err != nil {
+		return observation{}, err
+	}
+	// The second rehearsal needs only the rates of its check.
+	_, second, err := c.rehearse(ctx, r, t, append(slices.Clip(c.volumeFlags), "--probe", "throughput")...)
+	if err != nil {
+		return observation{}, err
+	}
+	worse := slices.MaxFunc([]rehearsed{first, second}, func(a, b rehearsed) int {
+		return cmp.Or(cmp.Compare(a.Outcome, b.Outcome), cmp.Compare(a.MaxAck, b.MaxAck))
+	})
+
+	modeled := evaluate.WithoutRehearsal(file.Check)
+	verdict := evaluate.OfCheck(modeled).Verdict
+	observed := []string{"check: " + describeVerdict(verdict.Status, verdict.Findings), "plan: " + planned}
+	if recovery := capacity.RecoveryOf(modeled); recovery != nil && recovery.Replacement != nil {
+		observed = append(observed, "Predicted: "+prediction{*recovery.Replacement, recovery.Memory.Catchup}.String())
+	}
+	observed = append(observed, fmt.Sprint("First: ", first), fmt.Sprint("Second: ", second))
+
+	grade := gradePromise(verdict.Status, worse.after(verdict).Outcome)
+	switch {
+	case worse.Outcome > keptPass && worse.CPUBusy >= maxCPUBusy && !worse.Killed:
+		grade = discarded
+	case worse.Outcome == keptPass:
+		grade = gradeStatus(verdict.Status, pass)
+	}
+	return observation{strings.Join(observed, ". "), grade}, nil
+}
+
+// plan returns the exit code of plan --requirements, which knows no rates of a pool.
+func (c ordinaryCluster) plan(ctx context.Context, r *runner, t trial) (string, error) {
+	storebench, err := r.storebenchPath(ctx)
+	if err != nil || c.pooled {
+		return "none", err
+	}
+	profile, err := c.profileFlags(t)
+	if err != nil {
+		return "", err
+	}
+	const exitFail = 3 // a lower one is an error
+	cmd := command(ctx, slices.Concat([]string{storebench, "plan", "--requirements"}, profile, c.volumeFlags)...)
+	_, err = output(cmd)
+	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.ExitCode() >= exitFail {
+		err = nil
+	}
+	return fmt.Sprint("exit ", cmd.ProcessState.ExitCode()), err
+}
