@@ -317,3 +317,12 @@ func TestFixKeepsAnUnexplainedFailure(t *testing.T) {
 		}
 	}
 }
+
+// A rehearsal of a light load says nothing about a stream that is so busy that it would fall behind.
+func TestRehearsalDoesNotTurnABacklogIntoReads(t *testing.T) {
+	t.Parallel()
+	got := ask(t, "plan", inRepository("docs/samples/rehearsal.json.zst"), "--rate 370 --stored 100GiB")
+	if r := got.Recovery.Replacement; r.Wait < 100 || r.LowWait > r.Wait/10 {
+		t.Errorf("%+v, want a backlog at the high end only", r)
+	}
+}

@@ -45,7 +45,7 @@ func TestVerdictCoversAReplacement(t *testing.T) {
 		"gp3":                         {gp3Volume(), manyStreams("", large), "", results.Warn, "replacement_wait"},
 		"gp3 without a size":          {gp3Volume(), manyStreams("", ""), "", results.Warn, "replacement_wait"},
 		"60 MB/s":                     {volumeWith(60e6), manyStreams("", large), "writeback_wait<60s", results.Warn, "replacement_wait"},
-		"25 MB/s": {volumeWith(25e6), manyStreams("", large), "writeback_wait<60s", results.Fail, "replacement_wait"},
+		"25 MB/s":                     {volumeWith(25e6), manyStreams("", large), "writeback_wait<60s", results.Fail, "replacement_wait"},
 		"an accepted wait":            {volumeWith(110e6), manyStreams("", large), "replacement_wait<10s", results.Pass, ""},
 		"300 MB/s":                    {volume: volumeWith(300e6), workload: manyStreams("", large), want: results.Pass},
 		"worse than the model":        {slowWrites, manyStreams("", large), "", results.Warn, "replacement_wait"},

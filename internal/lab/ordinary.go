@@ -5,7 +5,6 @@ package main
 // This file has the blind test on ordinary clusters. Its cases were generated after the models and the thresholds were fixed.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,9 +80,6 @@ func (c ordinaryCluster) compare(ctx context.Context, r *runner, t trial, saveDi
 	if err != nil {
 		return observation{}, err
 	}
-	worse := slices.MaxFunc([]rehearsed{first, second}, func(a, b rehearsed) int {
-		return cmp.Or(cmp.Compare(a.Outcome, b.Outcome), cmp.Compare(a.MaxAck, b.MaxAck))
-	})
 
 	modeled := evaluate.WithoutRehearsal(file.Check)
 	verdict := evaluate.OfCheck(modeled).Verdict
@@ -93,14 +89,27 @@ func (c ordinaryCluster) compare(ctx context.Context, r *runner, t trial, saveDi
 	}
 	observed = append(observed, fmt.Sprint("First: ", first), fmt.Sprint("Second: ", second))
 
-	grade := gradePromise(verdict.Status, worse.after(verdict).Outcome)
-	switch {
-	case worse.Outcome > keptPass && worse.CPUBusy >= maxCPUBusy && !worse.Killed:
-		grade = discarded
-	case worse.Outcome == keptPass:
-		grade = gradeStatus(verdict.Status, pass)
+	return observation{strings.Join(observed, ". "), gradeOrdinary(verdict, first, second)}, nil
+}
+
+// gradeOrdinary grades a verdict by the worst of some rehearsals. A problem on saturated CPUs shows nothing, unless it is a kill.
+func gradeOrdinary(verdict evaluate.Verdict, runs ...rehearsed) grade {
+	worst := keptPass
+	isDoubtful := false
+	for _, run := range runs {
+		if run.Outcome > keptPass && run.CPUBusy >= maxCPUBusy && !run.Killed {
+			isDoubtful = true
+			continue
+		}
+		worst = max(worst, run.after(verdict).Outcome)
 	}
-	return observation{strings.Join(observed, ". "), grade}, nil
+	switch {
+	case worst > keptPass:
+		return gradePromise(verdict.Status, worst)
+	case isDoubtful:
+		return discarded
+	}
+	return gradeStatus(verdict.Status, pass)
 }
 
 // plan returns the exit code of plan --requirements, which knows no rates of a pool.

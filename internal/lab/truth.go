@@ -124,8 +124,8 @@ func (r rehearsed) after(v evaluate.Verdict) rehearsed {
 	if v.Status != results.Warn || p == nil || p.LostLeader || p.Unfinished || !p.TimedOut && !r.Killed {
 		return r
 	}
-	announcesKill := v.Has(evaluate.RuleMemory)
-	announcesTimeouts := announcesKill || slices.ContainsFunc(v.Problems(), evaluate.Finding.MayTimeOut)
+	announcesKill := slices.ContainsFunc(v.Problems(), evaluate.Finding.MayKill)
+	announcesTimeouts := v.Has(evaluate.RuleMemory) || slices.ContainsFunc(v.Problems(), evaluate.Finding.MayTimeOut)
 	if r.Killed && announcesKill || !r.Killed && announcesTimeouts {
 		r.Outcome = max(keptWarn, r.BeforeReplacement)
 	}

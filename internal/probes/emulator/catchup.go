@@ -46,7 +46,7 @@ type catchupSpec struct {
 var catchupMessages = workload.StreamGroup{Count: 1, Size: catchupMessageSize}
 
 // catchupSpec returns the catch-up of the whole workload, whichever fraction of its load runs. Several volumes divide
-// the streams among them, and each also receives. A backend that they share then has the I/O of one replacement.
+// the streams among them, and each also receives its first loads. A backend that they share then has the I/O of one replacement.
 func (p Config) catchupSpec() catchupSpec {
 	c := p.Workload.Catchup()
 	if p.CatchupVolumes == 0 || c.Streams == 0 {

@@ -127,12 +127,9 @@ type Replacement struct {
 	// The longest wait of a publish meanwhile is from LowWait to Wait, in seconds.
 	LowWait float64 `json:"low_wait_seconds"`
 	Wait    float64 `json:"wait_seconds"`
-	// Reads is the I/O behind Wait.
-	Reads Task `json:"-"`
+	// Turns and Backlog are the two causes of that wait; see CatchupWaits and SetWaits.
+	Turns, Backlog WaitRange `json:"-"`
 }
-
-// FallsBehind reports whether the wait is that of a busy stream whose backlog grows for as long as the copy runs.
-func (r Replacement) FallsBehind() bool { return r.Reads.Ahead > 0 }
 
 // Replacement returns the worst replacement of any real server of w.
 func (w Workload) Replacement(v CatchupVolumes) Replacement {

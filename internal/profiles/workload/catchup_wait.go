@@ -37,20 +37,47 @@ func (c CatchupWaits) RateFor(seconds float64) float64 {
 	return rate
 }
 
+// WaitRange is the range of a wait in seconds, with the reads behind its high end.
+type WaitRange struct {
+	Low, High float64
+	Reads     Task
+}
+
+// waitFor returns the wait for some reads on a volume with some bytes per second. At its low end, they are fewer by a factor.
+func waitFor(reads Task, scatter, rate float64) WaitRange {
+	fewer := reads
+	fewer.Work /= scatter
+	return WaitRange{Low: fewer.Seconds(rate), High: reads.Seconds(rate), Reads: reads}
+}
+
+// Worse returns the longer of each end of two ranges.
+func (w WaitRange) Worse(other WaitRange) WaitRange {
+	low := max(w.Low, other.Low)
+	if other.High > w.High {
+		w = other
+	}
+	w.Low = low
+	return w
+}
+
+// SetWaits sets the causes of the wait of r, and that wait.
+func (r *Replacement) SetWaits(turns, backlog WaitRange) {
+	r.Turns = turns
+	r.Backlog = backlog
+	r.LowWait = max(turns.Low, backlog.Low)
+	r.Wait = max(turns.High, backlog.High)
+}
+
+// FallsBehind reports whether the longest wait is that of a busy stream whose backlog grows for as long as the copy runs.
+func (r Replacement) FallsBehind() bool { return r.Backlog.High > r.Turns.High }
+
 // addWaits widens the wait of r to that for some reads, on a volume with some bytes per second.
 func (r *Replacement) addWaits(waits CatchupWaits, rate float64) {
-	add := func(reads Task, scatter float64) {
-		if wait := reads.Seconds(rate); wait > r.Wait {
-			r.Wait = wait
-			r.Reads = reads
-		}
-		reads.Work /= scatter
-		r.LowWait = max(r.LowWait, reads.Seconds(rate))
+	backlog := r.Backlog
+	for _, reads := range waits.Backlogs {
+		backlog = backlog.Worse(waitFor(reads, backlogScatter, rate))
 	}
-	add(waits.Turns, WaitScatter)
-	for _, backlog := range waits.Backlogs {
-		add(backlog, backlogScatter)
-	}
+	r.SetWaits(r.Turns.Worse(waitFor(waits.Turns, WaitScatter, rate)), backlog)
 }
 
 // CatchupWaits returns the waits on the server that has the workload w, whose steady load takes some bytes per second.

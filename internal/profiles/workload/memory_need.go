@@ -81,11 +81,11 @@ func (w Workload) MemoryNeed(reads, writes float64) (need MemoryNeed) {
 			usualSpeed = min(usualSpeed, inFlightSpeed)
 		}
 		c := server.Catchup()
-		usualBytes, peakBytes := c.Bytes, server.peakCopy()
+		usualBytes := c.Bytes
 		if !c.SizeKnown {
-			usualBytes, peakBytes = math.Inf(1), math.Inf(1)
+			usualBytes = math.Inf(1)
 		}
-		need.Catchup.raiseTo(steady.plus(receivedMemory(peakBytes, min(speed, server.FastestCopy()))))
+		need.Catchup.raiseTo(steady.plus(receivedMemory(server.peakCopy(), min(speed, server.FastestCopy()))))
 		need.Catchup.Low.raiseTo(steady.plus(receivedMemory(usualBytes, usualSpeed)).lowEnd())
 		need.Catchup.LowIfEmpty.raiseTo(ifEmpty.plus(receivedMemory(c.Bytes, usualSpeed)).lowEnd())
 	}
@@ -98,13 +98,18 @@ func (m MemoryLimits) lowEnd() MemoryLimits {
 	return MemoryLimits{m.WithGoMemLimit / scatter, m.WithoutGoMemLimit / scatter}
 }
 
-// peakCopy returns the bytes of the replicated streams of known size, if the consumers of all queues have stopped.
+// peakCopy returns the bytes of the replicated streams if the consumers of all queues have stopped. It is infinite unless all
+// have a limit or a given size.
 func (w Workload) peakCopy() (bytes float64) {
 	for _, g := range w.Streams {
-		if g.Replicated() {
-			size, _ := g.PeakSize()
-			bytes += float64(size)
+		if !g.Replicated() {
+			continue
 		}
+		if g.SizeBasis() == Unbounded {
+			return math.Inf(1)
+		}
+		size, _ := g.PeakSize()
+		bytes += float64(size)
 	}
 	return bytes
 }

@@ -93,3 +93,12 @@ func TestWhichStreamsHaveMessageIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueWithoutLimitsNeedsNoLess(t *testing.T) {
+	queue := StreamGroup{Count: 2, Rate: 200, Size: 1 << 10, Replicas: 3, Config: StreamConfig{Retention: RetentionInterest}}
+	unlimited := oneGroup(queue).MemoryNeed(125e6, 125e6).Catchup
+	queue.Config.MaxBytes = 2 << 30
+	if limited := oneGroup(queue).MemoryNeed(125e6, 125e6).Catchup; unlimited.WithGoMemLimit < 0.99*limited.WithGoMemLimit {
+		t.Errorf("%+v without a limit, and %+v with one", unlimited, limited)
+	}
+}

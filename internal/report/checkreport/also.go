@@ -52,7 +52,7 @@ func (p Problem) withOthers(leading evaluate.Finding, others []otherProblem, vol
 			same = same[i:]
 		}
 		o := same[0]
-		p.AlsoTitles = append(p.AlsoTitles, prose.FindingTitle(o.Finding))
+		p.AlsoTitles = append(p.AlsoTitles, prose.WithDetail(prose.FindingTitle(o.Finding), riskOf(o.Finding)))
 		if o.IsThreshold() && o.Value == nil {
 			notMeasured = append(notMeasured, prose.FindingTitle(o.Finding))
 			continue
@@ -145,4 +145,15 @@ func whereIs(same []otherProblem, volumes int) string {
 		return units.Plural(len(names), "volume")
 	}
 	return page.JoinNames(names)
+}
+
+// riskOf returns what even the shortest answer must announce about a warning, or "".
+func riskOf(f evaluate.Finding) string {
+	switch {
+	case f.MayKill():
+		return "a server may be killed"
+	case f.MayTimeOut() && f.Outcome.Status() == results.Warn:
+		return "publishes may time out"
+	}
+	return ""
 }

@@ -56,7 +56,8 @@ func RecoveryPart(r *capacity.Recovery, volume string) page.Part {
 	p.Lines.Add("Replacement", describeReplacement(*r.Replacement))
 	p.Lines.Add("Clients", prose.Sentences(prose.Capitalize(describeWait(*r.Replacement))))
 	p.Footnote = "The model leaves out the network. One that is slower than the volume makes a replacement take longer, " +
-		"with shorter waits and less memory. Above 10 Gbit/s, a fast volume can take more memory."
+		"with shorter waits and less memory. Above 10 Gbit/s, a fast volume can take more memory. " +
+		"Message IDs count only with message_ids in the profile, or a duplicate_window above 2 minutes."
 	return p
 }
 

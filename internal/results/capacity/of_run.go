@@ -34,8 +34,8 @@ func sizingOfRun(run *results.Run, load workload.Workload, thresholds []profiles
 		return max(own, own/modeled*observed)
 	}
 	var replacementReads float64
-	if r := evaluate.ReplacementOf(run); r != nil && !r.FallsBehind() {
-		replacementReads = r.Reads.Work
+	if r := evaluate.ReplacementOf(run); r != nil {
+		replacementReads = r.Turns.Reads.Work
 	}
 	for i := range s.servers {
 		server := &s.servers[i]

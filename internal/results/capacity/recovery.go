@@ -73,11 +73,7 @@ func worseReplacement(a, b *workload.Replacement) *workload.Replacement {
 		return b
 	}
 	worse := *a
-	if b.Wait > a.Wait {
-		worse.Wait = b.Wait
-		worse.Reads = b.Reads
-	}
-	worse.LowWait = max(a.LowWait, b.LowWait)
+	worse.SetWaits(a.Turns.Worse(b.Turns), a.Backlog.Worse(b.Backlog))
 	worse.Seconds = max(a.Seconds, b.Seconds)
 	worse.Never = a.Never || b.Never
 	if worse.Never {

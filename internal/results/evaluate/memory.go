@@ -95,6 +95,13 @@ func enoughMemory(run *results.Run) []Finding {
 	most := MemoryNeedOf(run)
 
 	load := compareMemory(server, most.Steady, most.Steady)
+	// A WARN allows a kill during a replacement, but not one that is certain under the steady load.
+	if steady := most.Steady; load.Outcome == Warned && !server.LimitsGarbage() && *load.Value < steady.LowIfEmpty.WithoutGoMemLimit {
+		load.Outcome = Failed
+		load.Reason = LacksGoMemLimit
+		load.Low = steady.Low.WithoutGoMemLimit
+		load.Bound = steady.WithoutGoMemLimit
+	}
 	hasLowGoMemLimit := server.GoMemLimit > 0 && float64(server.GoMemLimit) < most.LeastGoMemLimit()
 	if hasLowGoMemLimit && load.Outcome.Status() <= results.Warn && load.Reason != WithinRange {
 		load = Finding{Rule: RuleMemory, Outcome: Warned, Reason: LowGoMemLimit, Value: new(float64(server.GoMemLimit)), Bound: most.LeastGoMemLimit()}
@@ -133,6 +140,11 @@ func compareMemory(server workload.Server, measured, most workload.MemoryRange) 
 		f.Outcome = Passed
 	}
 	return f
+}
+
+// MayKill reports whether f warns that a server may be killed for its memory.
+func (f Finding) MayKill() bool {
+	return f.Rule == RuleMemory && f.Outcome == Warned && f.Reason != LowGoMemLimit
 }
 
 func memoryProblem(_ *results.Run, f Finding) Claim {
@@ -178,10 +190,14 @@ func memoryImpact(_ *results.Run, f Finding) string {
 	if f.Reason == LowGoMemLimit {
 		return "A server may spend its CPUs on garbage collections, so that publishes time out and it loses its leaders"
 	}
+	kill := "The kernel may kill the server for its memory, and do so again after each restart"
 	if f.duringCatchup {
-		return "The kernel may kill the new server again and again until its copy ends, and may kill its leaders too"
+		kill = "The kernel may kill the new server several times, and its leaders too"
 	}
-	return "The kernel may kill the server for its memory, and do so again after each restart"
+	if f.Reason == WithinRange {
+		return kill + ". Near GOMEMLIMIT, publishes may time out"
+	}
+	return kill
 }
 
 // settleMemory returns how to learn whether less memory suffices, or "" if the need is known.

@@ -110,17 +110,27 @@ func overruleReplacement(run *results.Run, modeled *workload.Replacement) {
 	if p.Acks.Lost() == 0 {
 		longest = p.Acks.Max()
 	}
-	observed := results.Extrapolate(longest, before.Wait, modeled.Wait)
+	observed := results.Extrapolate(longest, before.Turns.High, modeled.Turns.High)
 	f := JudgePhase(run, *p)
 	isOwnFault := f.IsProblem() && isWaitForVolume(f) && ServerName(run, f.Bottleneck.Server) == run.VolumeName()
 	isExact := isWhole && p.Acks.Lost() == 0 && standsForVolume(testedRun(run), p)
+	if isExact && r.FullBytes > 0 && modeled.Backlog.High <= before.Backlog.High {
+		// A backlog does not level off, but it grows at most with the size of the copy.
+		atFullSize := longest
+		if r.Reduced {
+			atFullSize *= max(1, float64(r.FullBytes)/float64(p.Copied))
+		}
+		modeled.Backlog.Low = min(modeled.Backlog.Low, longest)
+		modeled.Backlog.High = min(modeled.Backlog.High, atFullSize)
+		modeled.SetWaits(modeled.Turns, modeled.Backlog)
+	}
 	switch {
 	case isExact && (isOwnFault || !f.IsProblem()):
-		setWait(run, modeled, observed, observed)
+		setTurns(run, modeled, observed, observed)
 	case isOwnFault:
-		setWait(run, modeled, max(modeled.LowWait, observed), max(modeled.Wait, observed))
+		setTurns(run, modeled, max(modeled.Turns.Low, observed), max(modeled.Turns.High, observed))
 	case isExact: // this volume has caused at most that wait
-		setWait(run, modeled, min(modeled.LowWait, observed), min(modeled.Wait, observed))
+		setTurns(run, modeled, min(modeled.Turns.Low, observed), min(modeled.Turns.High, observed))
 	}
 }
 

@@ -76,25 +76,25 @@ func modeledReplacement(run *results.Run) *workload.Replacement {
 		return nil
 	}
 	r := run.Workload.Replacement(volumes)
-	observed := observedWait(run, r.Wait)
-	setWait(run, &r, max(r.LowWait, observed/workload.WaitScatter), max(r.Wait, observed))
+	observed := observedWait(run, r.Turns.High)
+	setTurns(run, &r, max(r.Turns.Low, observed/workload.WaitScatter), max(r.Turns.High, observed))
 	return &r
 }
 
-// setWait changes the range of the wait of a replacement on the volume of a run, with the reads that explain it.
-func setWait(run *results.Run, r *workload.Replacement, low, high float64) {
-	r.LowWait = low
-	if high == r.Wait {
-		return
+// setTurns changes the wait for turns during a replacement on the volume of a run, with the reads that explain it. An
+// observation counts as such a wait, because it cannot show how long a backlog would grow.
+func setTurns(run *results.Run, r *workload.Replacement, low, high float64) {
+	reads := r.Turns.Reads
+	if high != r.Turns.High {
+		volumes, _ := catchupVolumesOf(run) // r exists
+		reads = workload.Task{Load: volumes.Utilization * volumes.Reads, Work: 1}
+		reads.Work = high / reads.Seconds(volumes.Reads)
 	}
-	volumes, _ := catchupVolumesOf(run) // r exists
-	r.Reads = workload.Task{Load: volumes.Utilization * volumes.Reads, Work: 1}
-	r.Reads.Work = high / r.Reads.Seconds(volumes.Reads)
-	r.Wait = high
+	r.SetWaits(workload.WaitRange{Low: low, High: high, Reads: reads}, r.Backlog)
 }
 
-// observedWait returns the longest wait of a publish during the catch-up of a run, or 0 without one. modeled is the wait of
-// the model.
+// observedWait returns the longest wait of a publish during the catch-up of a run, or 0 without one. modeled is the model's wait
+// for turns.
 func observedWait(run *results.Run, modeled float64) float64 {
 	measured := longestOf(run.Rounds.Readings(metrics.CatchupBlockWrite))
 	tested := testedRun(run)
@@ -105,7 +105,7 @@ func observedWait(run *results.Run, modeled float64) float64 {
 	if !ok {
 		return 0
 	}
-	return results.Extrapolate(measured, tested.Workload.Replacement(volumes).Wait, modeled)
+	return results.Extrapolate(measured, tested.Workload.Replacement(volumes).Turns.High, modeled)
 }
 
 // longestOf returns the max latency of some readings, or 0 if they have none.
@@ -133,7 +133,8 @@ func replacementWait(end func(*workload.Replacement) float64) deriver {
 			return derivation{}, false
 		}
 		reads := SustainedCapacityOf(run, metrics.ReadThroughput)
-		d := derivation{value: end(r), capacity: reads, wait: &Wait{r.Reads, reads.Value * WholeBackendFactor(run, reads)}}
+		wait := &Wait{r.Turns.Worse(r.Backlog).Reads, reads.Value * WholeBackendFactor(run, reads)}
+		d := derivation{value: end(r), capacity: reads, wait: wait}
 		if writes := SustainedCapacityOf(run, metrics.WriteThroughput); r.FallsBehind() && writes.AtLeast {
 			d.capacity = writes // faster writes would leave more time for reads
 		}
@@ -162,7 +163,9 @@ func replacementTime(run *results.Run) (derivation, bool) {
 }
 
 // IsWithinRange reports whether the threshold of f lies between the ends of a predicted range, so that a rehearsal may pass it.
-func (f Finding) IsWithinRange() bool { return f.Outcome == Warned && f.Low > 0 && f.Threshold.Passes(f.Low) }
+func (f Finding) IsWithinRange() bool {
+	return f.Outcome == Warned && f.Wait != nil && f.Check().deriveLow != nil && f.Threshold.Passes(f.Low)
+}
 
 // MayTimeOut reports whether f is about a replacement in which publishes may time out.
 func (f Finding) MayTimeOut() bool {

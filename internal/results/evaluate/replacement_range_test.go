@@ -11,6 +11,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
 	"storebench/internal/testutil/runtest"
+	"storebench/internal/text/units"
 )
 
 // withWaitOf adds a catch-up to a run, whose only operation of a kind took some time.
@@ -61,5 +62,16 @@ func TestBusyStreamThatFallsBehindFails(t *testing.T) {
 	}
 	if f := applyThresholds(run, threshold)[0]; f.Outcome != Failed || !ReplacementOf(run).FallsBehind() {
 		t.Errorf("%s for %v to %v s", f.Outcome, f.Low, *f.Value)
+	}
+}
+
+func TestCertainKillUnderTheLoadFails(t *testing.T) {
+	// Without GOMEMLIMIT, a server needs 608 MiB to 1.2 GiB.
+	for limit, want := range map[units.Size]results.Status{607 << 20: results.Fail, 608 << 20: results.Warn} {
+		run := memoryRun(t, workload.Server{Memory: limit})
+		run.Workload.Streams[0].Replicas = 1
+		if got := Run(run).Status; got != want {
+			t.Errorf("%v: %v, want %v", limit, got, want)
+		}
 	}
 }
