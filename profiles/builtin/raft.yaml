@@ -38,8 +38,8 @@ thresholds:
   - fail: replacement_wait < 5s
     when: replicated
     source: >-
-      Clients time out after 5 s. The model has the worst case, in which one server leads all streams. Real publishes
-      timed out with 32 streams on 60 MB/s, where it gives 8 s.
+      Clients time out after 5 s. The model gives a range, and only its low end fails. Real publishes timed out in some
+      runs with 24 to 32 streams on 60 MB/s, where it gives about 2 to 8 s.
   - fail: io_stall.max < 2s
     source: >-
       In a real cluster, one 3 s fsync blocked publishing for 3 s. nats-server warns at 2 s (readLoopReport in
@@ -104,7 +104,7 @@ thresholds:
     when: replicated
     source: >-
       A PASS promises acks within 2 s. Real acks took up to 3.8 s with 32 streams on 125 MB/s, and 2.9 s with 4 streams
-      on 40 MB/s. The model gives 3.9 and 3.2 s.
+      on 40 MB/s. The high end of the model is 3.9 and 3.2 s.
   - warn: get.max < 1s
     when: gets
     source: >-
