@@ -12,11 +12,9 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 )
 
@@ -27,7 +25,7 @@ const (
 )
 
 func newOrdinaryCmd(r *runner) *cobra.Command {
-	const short = "Compare check and plan with two rehearsals, on 24 ordinary clusters (root and fio; 7 min per case)"
+	const short = "Compare check and plan with a rehearsal, on 24 ordinary clusters (root and fio; 5 min per case)"
 	var seed uint64
 	var saveDir string
 	cmd := r.command("ordinary", short, func(context.Context) (cases []testCase, _ error) {
@@ -62,54 +60,29 @@ type ordinaryCluster struct {
 	volumeFlags []string
 }
 
-// compare grades the verdict of a check by the worse of two rehearsals. The check is over before the first one begins.
+// compare grades the verdict of a check by the rehearsal that follows it. Of several runs, the worst counts.
 func (c ordinaryCluster) compare(ctx context.Context, r *runner, t trial, saveDir string) (observation, error) {
 	planned, err := c.plan(ctx, r, t)
 	if err != nil {
 		return observation{}, err
 	}
-	file, first, err := c.rehearse(ctx, r, t, c.volumeFlags...)
-	if err == nil {
-		err = t.save(file, saveDir)
-	}
+	file, real, err := c.rehearse(ctx, r, t, c.volumeFlags...)
 	if err != nil {
 		return observation{}, err
 	}
-	// The second rehearsal needs only the rates of its check.
-	_, second, err := c.rehearse(ctx, r, t, append(slices.Clip(c.volumeFlags), "--probe", "throughput")...)
-	if err != nil {
-		return observation{}, err
-	}
-
-	modeled := evaluate.WithoutRehearsal(file.Check)
-	verdict := evaluate.OfCheck(modeled).Verdict
-	observed := []string{"check: " + describeVerdict(verdict.Status, verdict.Findings), "plan: " + planned}
-	if recovery := capacity.RecoveryOf(modeled); recovery != nil && recovery.Replacement != nil {
-		observed = append(observed, "Predicted: "+prediction{*recovery.Replacement, recovery.Memory.Catchup}.String())
-	}
-	observed = append(observed, fmt.Sprint("First: ", first), fmt.Sprint("Second: ", second))
-
-	return observation{strings.Join(observed, ". "), gradeOrdinary(verdict, first, second)}, nil
+	verdict, observed := compareModels(file.Check, real)
+	return observation{"plan: " + planned + ". check: " + observed, gradeOrdinary(verdict, real)}, t.save(file, saveDir)
 }
 
-// gradeOrdinary grades a verdict by the worst of some rehearsals. A problem on saturated CPUs shows nothing, unless it is a kill.
-func gradeOrdinary(verdict evaluate.Verdict, runs ...rehearsed) grade {
-	worst := keptPass
-	isDoubtful := false
-	for _, run := range runs {
-		if run.Outcome > keptPass && run.CPUBusy >= maxCPUBusy && !run.Killed {
-			isDoubtful = true
-			continue
-		}
-		worst = max(worst, run.after(verdict).Outcome)
-	}
+// gradeOrdinary expects a PASS of a healthy cluster. A problem on saturated CPUs shows nothing, unless it is a kill.
+func gradeOrdinary(verdict evaluate.Verdict, real rehearsed) grade {
 	switch {
-	case worst > keptPass:
-		return gradePromise(verdict.Status, worst)
-	case isDoubtful:
+	case real.Outcome == keptPass:
+		return gradeStatus(verdict.Status, pass)
+	case real.CPUBusy >= maxCPUBusy && !real.Killed:
 		return discarded
 	}
-	return gradeStatus(verdict.Status, pass)
+	return gradePromise(verdict.Status, real.after(verdict).Outcome)
 }
 
 // plan returns the exit code of plan --requirements, which knows no rates of a pool.

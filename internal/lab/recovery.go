@@ -13,6 +13,7 @@ import (
 
 	"storebench/internal/nats/testcluster"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/text/units"
@@ -82,14 +83,19 @@ func (c replacementCase) compare(ctx context.Context, r *runner, t trial, saveDi
 	if err != nil {
 		return observation{}, err
 	}
-	modeled := evaluate.WithoutRehearsal(file.Check)
-	verdict := evaluate.OfCheck(modeled).Verdict
-	observed := describeVerdict(verdict.Status, verdict.Findings)
+	verdict, observed := compareModels(file.Check, real)
+	return observation{observed, gradePromise(verdict.Status, real.after(verdict).Outcome)}, t.save(file, saveDir)
+}
+
+// compareModels returns the verdict of a check without its rehearsal, and describes both.
+func compareModels(check *results.Check, real rehearsed) (verdict evaluate.Verdict, observed string) {
+	modeled := evaluate.WithoutRehearsal(check)
+	verdict = evaluate.OfCheck(modeled).Verdict
+	observed = describeVerdict(verdict.Status, verdict.Findings)
 	if recovery := capacity.RecoveryOf(modeled); recovery != nil && recovery.Replacement != nil {
 		observed += fmt.Sprintf("; %s", prediction{*recovery.Replacement, recovery.Memory.Catchup})
 	}
-	observed += fmt.Sprintf(". Real: %s. With the rehearsal: %s.", real, evaluate.OfCheck(file.Check).Verdict.Status)
-	return observation{observed, gradePromise(verdict.Status, real.after(verdict).Outcome)}, t.save(file, saveDir)
+	return verdict, fmt.Sprintf("%s. Real: %s. With the rehearsal: %s.", observed, real, evaluate.OfCheck(check).Verdict.Status)
 }
 
 // lightStreams returns streams with one consumer each that hold some MB in all, under a light load of large messages.
