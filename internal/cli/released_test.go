@@ -178,6 +178,11 @@ func TestChangedVerdictIsShownAndKept(t *testing.T) {
 	t.Parallel()
 	// One of these volumes was too slow, which the mean of all three hid.
 	checkWarnsNoLonger(t, released("second/throttled-member.json.zst"))
+	// The memory limit of these servers is within the range that a replacement needs, so the answer must announce a kill.
+	warned, err := executeRoot(t, "report", released("second/sync-always-238.json.zst"), "--json")
+	if err != nil || !strings.Contains(warned, "may be killed") {
+		t.Errorf("%v, want exit code 0 and a warning of a kill:\n%s", err, warned)
+	}
 	if summary, _ := executeRoot(t, "report", released("check.json.zst"), "--json"); strings.Contains(summary, "recorded_verdict") {
 		t.Error("a verdict that has not changed is given twice")
 	}
