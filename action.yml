@@ -94,7 +94,8 @@ runs:
     - if: steps.get.outputs.source == 'true'
       uses: actions/setup-go@v6
       with:
-        go-version-file: ${{ github.action_path }}/go.mod
+        go-version: "1.26" # go.mod names the oldest release, which lacks the security fixes
+        check-latest: true
         cache: false
     - name: build storebench
       if: steps.get.outputs.source == 'true'

@@ -20,7 +20,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: bash .ci/run ${{ matrix.parts }}
   image:
     runs-on: ubuntu-latest
@@ -28,7 +29,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: make image
       - run: docker load --input dist/storebench_image_amd64.tar && docker run --rm --read-only storebench:dev version
       # The runner's disk has nobarrier, so the verdict is FAIL. The steps must still run.
@@ -47,7 +49,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: go vet ./...
       - run: go build ./cmd/storebench
       - run: |

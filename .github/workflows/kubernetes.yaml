@@ -18,7 +18,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: make image
       # The disk and the pool have their own file systems, so that the runner's mount options do not decide the verdict.
       - name: Mount the volumes

@@ -21,7 +21,7 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - uses: goreleaser/goreleaser-action@v6
+      - uses: goreleaser/goreleaser-action@v7
         with:
           version: v2.11.2
           args: release --clean
@@ -42,7 +42,7 @@ jobs:
           sha256sum storebench_image_*.tar >>SHA256SUMS
           gh release upload "$GITHUB_REF_NAME" --clobber storebench_image_*.tar SHA256SUMS
       - name: attest the archives and the image files
-        uses: actions/attest-build-provenance@v3
+        uses: actions/attest-build-provenance@v4
         with:
           subject-checksums: dist/SHA256SUMS
       # The repository variable IMAGE_REGISTRY is the host name of a registry that accepts the workflow's token.

@@ -18,7 +18,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: make bench
   validate:
     name: ${{ matrix.experiment }}
@@ -55,7 +56,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       # Several experiments expect a pass on the runner's own disk, which is mounted with nobarrier.
       - name: turn on cache flushes
         run: sudo mount -o remount,barrier /
