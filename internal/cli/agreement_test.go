@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/measure"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -58,14 +58,6 @@ func editedRun(t *testing.T, name string, edit func(*results.Run)) string {
 // planWithFailures passes at its own load, and has trials that failed.
 var planWithFailures = inRepository("internal/results/capacity/testdata/plan-with-failures.json.zst")
 
-// sampled returns how many cases a slow test runs: some by default, and all in CI.
-func sampled(some, all int) int {
-	if os.Getenv("CI") == "true" {
-		return all
-	}
-	return some
-}
-
 // sampleOfSavedRuns returns some result files of the repository, or all of them in CI. Decoding one takes up to a second.
 func sampleOfSavedRuns(t *testing.T) (files []string) {
 	t.Helper()
@@ -80,7 +72,7 @@ func sampleOfSavedRuns(t *testing.T) (files []string) {
 		files = append(files, found...)
 	}
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
-	return files[:sampled(12, len(files))]
+	return files[:cases.Count(12, len(files))]
 }
 
 func TestPlanOfASavedRunHasItsVerdict(t *testing.T) {

@@ -72,8 +72,8 @@ Exit codes: 0 PASS or WARN, 3 FAIL, 4 no verdict, 1 error, 2 usage.`,
 		"and for --workload-from"
 	markRare(cmd, "context", "nkey", "user", "password", "token", "tlscert", "tlskey", "tlsca", "tlsfirst",
 		"js-domain", "inbox-prefix")
-	markRare(cmd, "get-rate", "keys", "memory-limit") // only workloads with gets or KV buckets need these
-	markRare(cmd, "fanout", "cipher")
+	markRare(cmd, "get-rate", "keys") // only workloads with gets or KV buckets need these
+	markRare(cmd, "fanout", "average-rate", "replicas", "stream-config", "volume-size", "volume-iops", "volume-throughput", "instance-type")
 	return cmd
 }
 

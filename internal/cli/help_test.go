@@ -38,11 +38,18 @@ func TestCheckHelpFitsTwoScreens(t *testing.T) {
 	}
 }
 
-func TestCheckHelpShowsAdvertisedFlags(t *testing.T) {
-	help, _ := executeRoot(t, "check", "--help")
-	for _, flag := range []string{"--concurrency", "--histogram", "-q, --quiet"} {
-		if !strings.Contains(help, flag) {
-			t.Errorf("check --help lacks %s:\n%s", flag, help)
+func TestHelpShowsUsualFlags(t *testing.T) {
+	for command, flags := range map[string]string{
+		"check":     "--memory-limit --workload-from --sync --cipher --sudo --rehearse --concurrency --histogram --quiet",
+		"plan":      "--memory-limit --growth --average-rate --volume-size --volume-iops --volume-throughput --instance-type",
+		"report":    "--memory-limit --volume-type",
+		"k8s check": "--memory-limit --storage-class --history",
+	} {
+		help, _ := executeRoot(t, strings.Fields(command+" --help")...)
+		for flag := range strings.FieldsSeq(flags) {
+			if !strings.Contains(help, flag) {
+				t.Errorf("%s --help lacks %s:\n%s", command, flag, help)
+			}
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,6 +26,7 @@ import (
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
@@ -78,10 +78,7 @@ func forEachCluster(t *testing.T, property func(t *testing.T, c generatedCluster
 // forClusters is forEachCluster with a size of the sample.
 func forClusters(t *testing.T, clusters int, property func(t *testing.T, c generatedCluster)) {
 	t.Helper()
-	if os.Getenv("CI") != "" {
-		clusters = 80
-	}
-	for seed := range clusters {
+	for seed := range cases.Count(clusters, 80) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			c := generateCluster(seed)
 			t.Logf("%+v", c)

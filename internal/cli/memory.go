@@ -18,9 +18,9 @@ type memoryFlags struct {
 }
 
 func (f *memoryFlags) addTo(cmd *cobra.Command) {
-	command.AddFlag(cmd, &f.memory, "memory-limit", command.StorageSize, "memory available to nats-server, such as 8GiB"+
-		"\n, used to estimate cache hits (default: this machine's memory). If you set it, the verdict also "+
-		"requires that a server can run and catch up in `SIZE`")
+	command.AddFlag(cmd, &f.memory, "memory-limit", command.StorageSize, "memory limit of each server, such as 8GiB"+
+		"\n. The verdict then requires that a server can run and catch up in `SIZE`. "+
+		"Without it, this machine's memory is used to estimate cache hits")
 	command.AddFlag(cmd, &f.goMemLimit, "gomemlimit", command.StorageSize, "the servers' GOMEMLIMIT `SIZE`, if you set one"+
 		"\n. A server needs less memory if that is at most 90% of --memory-limit")
 	markRare(cmd, "gomemlimit")

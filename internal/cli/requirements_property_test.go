@@ -20,10 +20,11 @@ import (
 	"storebench/internal/report/planreport"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/text/units"
 )
 
-var generatedPlans = flag.Int("plans", sampled(5, 20), "the number of workloads that TestPropertiesOfPlans generates")
+var generatedPlans = flag.Int("plans", cases.Count(5, 20), "the number of workloads that TestPropertiesOfPlans generates")
 
 // generatedPlan is a random workload with its growth.
 type generatedPlan struct {

@@ -131,9 +131,9 @@ func TestCollapsedRateCountsEverywhere(t *testing.T) {
 	if got := summaryOf(t, collapsed).Metrics["write_iops"]; got != 3000.0 {
 		t.Errorf("the summary has %v IOPS, want 3000", got)
 	}
-	text, _ := reportOn(t, results.File{Check: collapsed.Whole()}, "-v")
-	inCapacity := regexp.MustCompile(`steady load +[\d,]+ IOPS +(≥ )?3,000 `).MatchString(text)
-	inMeasurements := regexp.MustCompile(`\nwrite_iops +3,000/s `).MatchString(text)
+	text, _ := reportOn(t, results.File{Check: collapsed.Whole()}, "-v", "-o", "markdown")
+	inCapacity := regexp.MustCompile(`steady load \| [\d,]+ IOPS \| (≥ )?3,000 `).MatchString(text)
+	inMeasurements := regexp.MustCompile(`\| write\\?_iops \| 3,000/s `).MatchString(text)
 	if !inCapacity || !inMeasurements {
 		t.Errorf("the report does not have 3,000 IOPS in both places:\n%s", text)
 	}

@@ -28,7 +28,7 @@ func (f *volumeTypeFlags) addTo(cmd *cobra.Command) {
 		", or "+results.OtherVolumeType+". The verdict then counts only the IOPS and throughput that this type "+
 		"sustains without burst credits")
 	command.AddFlag(cmd, &f.size, "volume-size", command.StorageSize,
-		"`SIZE` of the real volume, if the tested one only stands in for it. It determines the free space, and the "+
+		"`SIZE` of the real volume\n, if the tested one only stands in for it. It determines the free space, and the "+
 			"limits of --volume-type (default: the size of the file system)")
 	command.AddFlag(cmd, &f.rates.IOPS, "volume-iops", positiveNumber, "`N` IOPS that you have provisioned for --volume-type")
 	command.AddFlag(cmd, &f.rates.Throughput, "volume-throughput", throughput,
@@ -37,7 +37,6 @@ func (f *volumeTypeFlags) addTo(cmd *cobra.Command) {
 		"cloud instance `TYPE`, such as m6i.large or D2s_v5\n"+
 			", n2-standard-4, or "+results.OtherInstanceType+". The verdict then counts only the IOPS and throughput that "+
 			"this machine sustains on its network disks without burst credits")
-	markRare(cmd, "volume-size", "volume-iops", "volume-throughput", "instance-type")
 }
 
 // volumeTypeName parses the name of a volumetype.Type, or results.OtherVolumeType.

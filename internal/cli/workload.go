@@ -90,7 +90,7 @@ var groupFlags = []groupFlag{
 	groupFlag{name: "rate", set: setRate, usage: "total publish rate, such as 5k (default 1000)\n, in `MSG/S` over all streams, at the peak"}.
 		asTotal(func(w *workload.Workload, total streamGroup) { w.SetRate(total.Rate) }),
 	groupFlag{
-		name: "average-rate", set: setAverageRate, rare: true,
+		name: "average-rate", set: setAverageRate,
 		usage: "average publish rate in `MSG/S` (default: --rate)\n. It sets the size of the streams whose max_age is at least a day",
 	}.
 		asTotal(func(w *workload.Workload, total streamGroup) { w.SetAverageRate(total.AverageRate) }),

@@ -141,7 +141,7 @@ func (o *Outputs) parseSpec(spec string) (format, file string, err error) {
 // AddVerbosityFlags adds -q and -v.
 func (o *Outputs) AddVerbosityFlags(cmd *cobra.Command) {
 	o.AddQuiet(cmd)
-	cmd.Flags().BoolVarP(&o.Verbose, "verbose", "v", false, "also print all checks and measurements")
+	cmd.Flags().BoolVarP(&o.Verbose, "verbose", "v", false, "also print all checks and the details")
 }
 
 // Values of --fail-on.

@@ -93,6 +93,11 @@ func TestRecordedRuns(t *testing.T) {
 			r := sharedReport(t, path)
 			checkTerminal(t, r)
 			checkVerdict(t, r)
+			if r.File.Plan != nil || r.File.Check != nil && len(r.File.Check.Volumes) == 1 {
+				if n := strings.Count(outputWith(t, r, "text", page.Options{Detail: page.Full}), "\n"); n > 120 {
+					t.Errorf("-v prints %d lines, want at most 120", n)
+				}
+			}
 			if r.File.Check == nil {
 				return
 			}

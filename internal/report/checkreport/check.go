@@ -22,8 +22,6 @@ import (
 type Builder struct {
 	Run     *results.Run
 	Verdict evaluate.Verdict
-	// ServerLoss is nil unless the run has tested the busiest server of a cluster.
-	ServerLoss *capacity.ServerLoss
 	// recovery is that of the whole check, or nil.
 	recovery *capacity.Recovery
 	// Situations are those of the whole check too.
@@ -34,6 +32,8 @@ type Builder struct {
 	fixes     func() (least, whole capacity.Fix)
 	headroom  func() *capacity.Headroom
 	rehearsal func() *RehearsalJSON
+	// ServerLoss returns nil unless the run has tested the busiest server of a cluster.
+	ServerLoss func() *capacity.ServerLoss
 }
 
 // NewBuilder evaluates a run.
@@ -45,7 +45,7 @@ func BuilderOf(run *results.Run, v evaluate.Verdict) Builder {
 	r := Describer(run, v)
 	r.headroom = sync.OnceValue(func() *capacity.Headroom { return capacity.HeadroomOf(run, v) })
 	r.rehearsal = sync.OnceValue(func() *RehearsalJSON { return summarizeRehearsal(run) })
-	r.ServerLoss = capacity.ClusterOf(run)
+	r.ServerLoss = sync.OnceValue(func() *capacity.ServerLoss { return capacity.ClusterOf(run) })
 	r.recovery = capacity.RecoveryOf(run.Whole())
 	r.Situations = capacity.SituationsOf(judged, []evaluate.Judged{judged}, nil)
 	return r
@@ -55,8 +55,9 @@ func BuilderOf(run *results.Run, v evaluate.Verdict) Builder {
 func Describer(run *results.Run, v evaluate.Verdict) Builder {
 	return Builder{
 		Run: run, Verdict: v, whole: v, fixes: lazyFixes(run, v),
-		headroom:  func() *capacity.Headroom { return nil },
-		rehearsal: func() *RehearsalJSON { return nil },
+		headroom:   func() *capacity.Headroom { return nil },
+		rehearsal:  func() *RehearsalJSON { return nil },
+		ServerLoss: func() *capacity.ServerLoss { return nil },
 	}
 }
 
@@ -86,7 +87,11 @@ func Of(check *results.Check) report.Report {
 }
 
 // Page returns what the reports of a check and of a plan share.
-func (r Builder) Page() page.Page { return r.pageWith(r.WorstProblem()) }
+func (r Builder) Page() page.Page {
+	p := r.pageWith(r.WorstProblem())
+	p.MaxLines = VerboseHeight
+	return p
+}
 
 // pageWith is like page, with the problem that the answer describes.
 func (r Builder) pageWith(worst Problem) page.Page {
@@ -255,21 +260,21 @@ func (r Builder) SummaryParts() []page.Part {
 		[]page.Part{page.BulletList(NotesTitle, r.MainNotes()...), {Charts: r.MainCharts()}})
 }
 
-// DetailParts returns the folded parts.
+// DetailParts returns the folded parts. The least important are last, because a long text leaves those out.
 func (r Builder) DetailParts() []page.Part {
 	parts := slices.Concat(
 		r.problemParts(),
 		report.CompositionParts(&r.Run.Recording),
 		[]page.Part{
 			r.allChecksPart(),
+			page.BulletList("What was not tested", r.notTested()...),
+			page.BulletList("More notes", r.otherNotes()...),
 			RecoveryPart(r.recovery, "this volume"),
 			r.serverLossPart(),
 			r.timelinePart(),
+			{Title: "Volume, machine and settings", Lines: r.environment()},
 			r.measurementsPart(),
 			{Title: "More charts", Charts: r.otherCharts()},
-			page.BulletList("What was not tested", r.notTested()...),
-			page.BulletList("More notes", r.otherNotes()...),
-			{Title: "Volume, machine and settings", Lines: r.environment()},
 		})
 	return append(page.Fold(parts...), r.histogramsPart())
 }

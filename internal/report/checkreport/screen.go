@@ -12,6 +12,9 @@ import (
 // ScreenHeight is the number of lines that the text of a report should not exceed, at 80 columns.
 const ScreenHeight = 30
 
+// VerboseHeight is the same with -v, for one volume.
+const VerboseHeight = 120
+
 // The titles of the parts that fitScreen may leave to -v.
 const (
 	changesTitle   = "Changes from the baseline"

@@ -44,13 +44,13 @@ func ServerLossPart(cluster *capacity.ServerLoss, growth results.Growth) page.Pa
 
 // ServerLossPart returns the states of the cluster whose busiest server was checked, and what they mean.
 func (r Builder) serverLossPart() page.Part {
-	p := ServerLossPart(r.ServerLoss, results.Growth{})
+	p := ServerLossPart(r.ServerLoss(), results.Growth{})
 	var earlierModel string
 	tested := r.Run.Workload.StreamCount()
-	if r.ServerLoss != nil && r.ServerLoss.OneDown.Streams > tested {
+	if r.ServerLoss() != nil && r.ServerLoss().OneDown.Streams > tested {
 		earlierModel = "This run tested only " + units.Plural(tested, "stream") + ", so repeat it for the server in this table"
 	}
-	p.Footnote = prose.Sentences(p.Footnote, DescribePlacement(r.ServerLoss), earlierModel, DescribeServerLoss(r.ServerLoss))
+	p.Footnote = prose.Sentences(p.Footnote, DescribePlacement(r.ServerLoss()), earlierModel, DescribeServerLoss(r.ServerLoss()))
 	return p
 }
 

@@ -111,7 +111,7 @@ func (r Builder) Summary() SummaryJSON {
 		Demand:       v.Demand,
 		Recovery:     r.recovery,
 		Rehearsal:    r.rehearsal(),
-		ServerLoss:   r.ServerLoss,
+		ServerLoss:   r.ServerLoss(),
 		Notes:        WithAssumptions(r.assumed(), r.MainNotes()),
 		Thresholds:   thresholdsJSON(v),
 		SkippedSteps: prose.Unique(run.SkippedSteps()),

@@ -33,6 +33,8 @@ type Page struct {
 	Decision Lines
 	// More says how to see the details. Only text that omits them has it.
 	More string
+	// MaxLines limits the text with Full, which then leaves out the last details. 0 is no limit.
+	MaxLines int
 
 	Figures []Figure // at most four; HTML only
 	Parts   []Part

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -84,6 +85,9 @@ func (p Page) forText(o Options) Page {
 		}
 	}
 	p.Parts = append(details, summary...)
+	if o.Detail == Full && p.MaxLines > 0 && !o.Histogram {
+		return p.withDetailsThatFit(slices.DeleteFunc(slices.Clone(details), Part.Empty), summary)
+	}
 	if o.Detail == Normal {
 		p.Answer = slices.Clip(p.Answer)
 		name := "Details"
@@ -93,6 +97,36 @@ func (p Page) forText(o Options) Page {
 		p.Answer.Add(name, p.More)
 	}
 	return p
+}
+
+// withDetailsThatFit returns p with as many of the details as MaxLines allows, and says where the others are.
+func (p Page) withDetailsThatFit(details, summary []Part) Page {
+	without := func(omitted int) Page {
+		kept := len(details) - omitted
+		shorter := p
+		shorter.Parts = slices.Concat(details[:kept], []Part{{Text: describeOmitted(details[kept:])}}, summary)
+		return shorter
+	}
+	if p.printedHeight() <= p.MaxLines {
+		return p
+	}
+	return without(sort.Search(len(details), func(omitted int) bool { return without(omitted).printedHeight() <= p.MaxLines }))
+}
+
+// describeOmitted names the parts that a text has left out. It returns "" if there are none.
+func describeOmitted(parts []Part) string {
+	const maxNames = 4
+	if len(parts) == 0 {
+		return ""
+	}
+	var names []string
+	for _, part := range parts[:min(len(parts), maxNames)] {
+		names = append(names, strconv.Quote(part.Title))
+	}
+	if others := len(parts) - len(names); others > 0 {
+		names = append(names, fmt.Sprint(others, " more"))
+	}
+	return "For " + JoinNames(names) + ", add -o markdown or -o report.html."
 }
 
 func (out *printer) writePage(p Page) {

@@ -40,8 +40,12 @@ func (r Requirements) decision() (lines page.Lines) {
 		lines.Add("Lasts", r.describePlannedLife())
 		lines.Add("Replaces", prose.Sentences(r.describeGiven(), r.describeEndOfGiven()))
 	}
+	reasons := r.Reasons
+	if month := r.sizedMonth(); month > 0 {
+		reasons = slices.Insert(slices.Clone(reasons), 0, fmt.Sprintf("The load of month %d decides the purchase.", month))
+	}
 	name := "Why"
-	for _, reason := range r.Reasons {
+	for _, reason := range reasons {
 		lines.Add(name, reason)
 		name = ""
 	}
@@ -119,15 +123,19 @@ func (r Requirements) describeMemory() string {
 	m := r.memory()
 	server := r.Workload.Server
 	isEnough := server.HasMemoryLimit() && float64(server.Memory) >= m.MemoryLimit
+	servers := "each server"
+	if r.Workload.ServerCount() == 1 {
+		servers = "the server"
+	}
 	if isEnough && !r.sized().Verdict.Has(evaluate.RuleMemory) {
-		return "Each server keeps its " + server.Memory.Human() + " of memory"
+		return prose.Capitalize(servers) + " keeps its " + server.Memory.Human() + " of memory"
 	}
 	if isEnough {
 		m = capacity.MemorySettings{MemoryLimit: float64(server.Memory), GoMemLimit: workload.GoMemLimitFor(float64(server.Memory))}
 	}
 	deployed := m.WithRoomFor(r.Workload)
-	text := fmt.Sprintf("Give each server %s of memory, with GOMEMLIMIT=%v",
-		prose.FormatBytes(int64(deployed.MemoryLimit)), units.Size(deployed.GoMemLimit))
+	text := fmt.Sprintf("Give %s %s of memory, with GOMEMLIMIT=%v",
+		servers, prose.FormatBytes(int64(deployed.MemoryLimit)), units.Size(deployed.GoMemLimit))
 	if deployed.MemoryLimit > m.MemoryLimit {
 		text += ". That is more than it needs for JetStream, to leave room for clients and the page cache"
 	}
@@ -208,10 +216,20 @@ func (r Requirements) describeLife() string {
 	if !r.SizeKnown {
 		text += ". The streams without a limit may fill the volume at any time"
 	}
-	return prose.Sentences(text)
+	return prose.Sentences(text, r.describeEarlyWarning())
 }
 
-// describeBiggestRisk returns the worst problem that the load has at the end of the period, or else what the plan cannot know.
+// describeEarlyWarning returns the first new warning that comes before the volume runs out, or "".
+func (r Requirements) describeEarlyWarning() string {
+	if r.Forecast == nil || !r.Forecast.WarnsFirst() {
+		return ""
+	}
+	warns := r.Forecast.Warns
+	return fmt.Sprintf("A warning about the %s starts in month %d", nameResource(warns), warns.Month)
+}
+
+// describeBiggestRisk returns a problem that the load has at the end of the period, or else what the plan cannot know. Among
+// warnings, it prefers the one that the headline names.
 func (r Requirements) describeBiggestRisk() string {
 	sized := r.sized()
 	problems := sized.Verdict.Problems()
@@ -233,9 +251,13 @@ func (r Requirements) describeBiggestRisk() string {
 		}
 		return prose.Sentences(p.Headline(), cmp.Or(p.Impact, p.Cause))
 	}
+	leading := r.leadingProblem()
+	named := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return isFault(f) && f.ID() == leading.ID() })
 	switch {
 	case slices.ContainsFunc(problems, isSerious):
 		return describe(problems[0])
+	case named >= 0 && leading.Rule != evaluate.RuleRetention:
+		return describe(problems[named])
 	case r.Retention != nil:
 		return prose.Sentences(r.describeRetention(), r.describeCostOfRetention())
 	case slices.ContainsFunc(problems, isFault):

@@ -25,7 +25,7 @@ func describeGrowthRate(g results.Growth) string {
 // describeForecast returns the months in which the verdict of a growing load gets worse.
 func describeForecast(f *capacity.Forecast) string {
 	var changes []string
-	if f.Warns != nil && (f.RunsOut == nil || f.Warns.Month < f.RunsOut.Month) {
+	if f.WarnsFirst() {
 		changes = append(changes, describeRunOut(f.Warns))
 	}
 	if f.RunsOut != nil {

@@ -88,7 +88,7 @@ func (r planBuilder) addAnswer(p *page.Page) {
 	assumed := prose.SentenceLines("Assumes", r.assumedAtRecommended())
 	lines = append(lines, assumed...)
 	p.Brief = append(p.Brief, assumed...)
-	lines.Add("Lost server", checkreport.DescribeServerLoss(r.ServerLoss))
+	lines.Add("Lost server", checkreport.DescribeServerLoss(r.ServerLoss()))
 	if r.Verdict.Status == results.Pass { // the check has only caveats, which come last
 		p.Answer = slices.Insert(p.Answer, 1, lines...)
 		p.Brief = slices.Concat(limit, p.Brief)

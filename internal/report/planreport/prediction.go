@@ -19,7 +19,9 @@ import (
 // answer returns the verdict of today's load, and what growth does to it. brief follows the headline in a brief report.
 func (r Requirements) answer() (answer, brief page.Lines) {
 	answer, brief = slices.Clone(r.prediction.Answer), slices.Clone(r.prediction.Brief)
-	if problems := r.Today.Verdict.Problems(); len(problems) > 0 && checkreport.LeadingProblem(problems).Rule == evaluate.RuleRetention {
+	leading := r.leadingProblem()
+	hasProblemToday := len(r.Today.Verdict.Problems()) > 0
+	if hasProblemToday && leading.Rule == evaluate.RuleRetention {
 		answer, brief = withoutLines(answer, "Cause", "Fix"), withoutLines(brief, "Fix") // the line Retention has both
 	}
 	if r.request.Growth.PerMonth == 0 {
@@ -38,12 +40,24 @@ func (r Requirements) answer() (answer, brief page.Lines) {
 		return append(answer, growth...), append(brief, growth...)
 	}
 	name := ""
-	if problems := r.Today.Verdict.Problems(); r.Checked == nil && len(problems) > 0 && isSolvedBySetting(checkreport.LeadingProblem(problems)) {
+	if r.Checked == nil && hasProblemToday && isSolvedBySetting(leading) {
 		answer, brief = withoutLines(answer, "Fix"), withoutLines(brief, "Fix") // today's value would be too low later
 		name = "Fix"
 	}
 	growth.Add(name, fmt.Sprintf("For month %d, %s", r.Forecast.Months, prose.Uncapitalize(remedy)))
 	return append(answer, growth...), append(brief, growth...)
+}
+
+// leadingProblem returns the problem that decides the verdict: that of today, or else the first that growth causes within the
+// period. It returns the zero value if there is none.
+func (r Requirements) leadingProblem() evaluate.Finding {
+	if problems := r.Today.Verdict.Problems(); len(problems) > 0 {
+		return checkreport.LeadingProblem(problems)
+	}
+	if r.Forecast != nil && r.Forecast.Warns != nil && r.Forecast.Warns.Month <= r.Forecast.Months {
+		return r.Forecast.Warns.Finding
+	}
+	return evaluate.Finding{}
 }
 
 // isSolvedBySetting reports whether the fix for a problem is a higher limit in nats.conf, or more time for a start.

@@ -197,6 +197,9 @@ func (r Requirements) caveat() string {
 // page lays out the report. What decides the verdict is always on the screen, and the assumptions fill the rest.
 func (r Requirements) page() page.Page {
 	p := page.Page{Status: r.Status.String(), Checks: r.checks()}
+	if r.ServerLoss == nil {
+		p.MaxLines = checkreport.VerboseHeight
+	}
 	p.Answer, p.Brief = r.answer()
 	if r.Checked != nil {
 		r.layOutSaved(&p)
@@ -248,7 +251,7 @@ func (r Requirements) parts() []page.Part {
 	if r.request.Volume.Size > 0 { // the user has chosen
 		recommended.Visibility = page.Verbose
 	}
-	why := page.BulletList("Why", r.Reasons...)
+	why := page.BulletList("Why"+r.inSizedMonth(), r.Reasons...)
 	why.Footnote = r.caveat()
 	why.Visibility = page.Folded
 	serverLoss := checkreport.ServerLossPart(r.ServerLoss, r.request.Growth)
@@ -263,11 +266,11 @@ func (r Requirements) parts() []page.Part {
 		page.Fold(
 			page.BulletList("All assumptions", r.Assumptions...),
 			page.BulletList("Notes", r.Notes...),
+			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()+r.inSizedMonth()),
 			r.prediction.Situations,
 			r.prediction.AllChecks,
 			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 			r.unsuitablePart(),
-			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()+r.inSizedMonth()),
 			input,
 		))
 }

@@ -50,7 +50,22 @@ func (r Requirements) overviewPart() page.Part {
 		p.Visibility = page.Verbose
 	}
 	p.Rows = append(p.Rows, []string{"memory for each server" + when, "", "", prose.FormatBytes(int64(r.memory().MemoryLimit))})
+	p.Abridged = new(p) // the screen has no room for the footnote
+	p.Footnote = r.explainTotal()
 	return p
+}
+
+// explainTotal returns why a shared backend needs less than all separate volumes have, or "" if it does not.
+func (r Requirements) explainTotal() string {
+	const rounding = 0.98
+	if r.ServerLoss == nil || r.ServerLoss.Total == nil {
+		return ""
+	}
+	total, servers := r.ServerLoss.Total, float64(r.ServerLoss.Servers)
+	if total.IOPS >= rounding*servers*r.IOPS.Required && total.Throughput >= rounding*servers*r.Throughput.Required {
+		return ""
+	}
+	return "One backend needs less speed than the sum, because only one server is the busiest."
 }
 
 // describeLostRedundancy states that a second failure stops streams which survive the first, or returns "".

@@ -9,6 +9,7 @@ import (
 
 	"storebench/internal/report/page"
 	"storebench/internal/report/prose"
+	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/volumetype"
 )
@@ -25,7 +26,11 @@ func (r Requirements) describeInstance() string {
 	if short == nil {
 		return sustains + ", which suffices."
 	}
-	return fmt.Sprintf("%s, so no volume reaches the required %s on it.", sustains, prose.QuantityUnits[short.Quantity].Amount(short.Required))
+	text := fmt.Sprintf("%s, so no volume reaches the required %s on it.", sustains, prose.QuantityUnits[short.Quantity].Amount(short.Required))
+	if r.Status == results.Pass {
+		text += " The load passes, but without the full margin."
+	}
+	return text
 }
 
 // onInstance returns a suffix such as " on t3.medium", or "" without an instance type.

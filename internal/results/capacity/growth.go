@@ -65,6 +65,11 @@ func (f *Forecast) Later() (findings []evaluate.Finding) {
 	return findings
 }
 
+// WarnsFirst reports whether the load gets a new problem before anything runs out.
+func (f *Forecast) WarnsFirst() bool {
+	return f.Warns != nil && (f.RunsOut == nil || f.Warns.Month < f.RunsOut.Month)
+}
+
 // ForecastOfPlan returns the forecast for the volume of a plan, or nil if its load does not grow. v and limits are the
 // results of OfPlan.
 func ForecastOfPlan(plan *results.Plan, v evaluate.Verdict, limits *LoadLimits) *Forecast {

@@ -184,7 +184,7 @@ var purposes = map[Purpose]purposeEntry{
 	},
 	ForStore: {
 		name:   "store",
-		reason: func(n DecidingNeed) string { return n.demand() + " stored; " + describeSpaceOverhead(n) },
+		reason: func(n DecidingNeed) string { return n.demand() + " on disk; " + describeSpaceOverhead(n) },
 	},
 	ForReservation: {
 		name:   "max_bytes",

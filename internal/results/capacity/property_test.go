@@ -9,13 +9,12 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/testutil/cases"
 )
-
-const generatedClusters = 100
 
 // forClusters calls test with the same clusters in every run.
 func forClusters(test func(r clusterGenerator, c cluster)) {
-	for seed := range uint64(generatedClusters) {
+	for seed := range uint64(cases.Count(12, 100)) {
 		r := newClusterGenerator(seed)
 		test(r, r.cluster())
 	}
