@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -71,8 +70,7 @@ func sampleOfSavedRuns(t *testing.T) (files []string) {
 		}
 		files = append(files, found...)
 	}
-	rand.New(rand.NewPCG(1, 1)).Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
-	return files[:cases.Count(12, len(files))]
+	return cases.Sample(files, 6)
 }
 
 func TestPlanOfASavedRunHasItsVerdict(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"storebench/internal/command"
 	"storebench/internal/results"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -32,7 +33,7 @@ func TestRankingExitCode(t *testing.T) {
 func TestComparePlanWithFault(t *testing.T) {
 	t.Parallel()
 	healthy := filepath.Join(repositoryRoot, "docs", "samples", "capacity.json.zst")
-	for _, kind := range results.VolumeFaults {
+	for _, kind := range cases.Sample(results.VolumeFaults, 1) {
 		file := runtest.ReadFile(t, healthy)
 		file.Plan.Check.ID = "faulty"
 		file.Plan.Incidents = []results.Incident{{Kind: kind, Step: "workload", At: file.Plan.Ended}}

@@ -18,6 +18,7 @@ import (
 
 	"storebench/internal/command"
 	"storebench/internal/profiles/workload"
+	"storebench/internal/testutil/cases"
 )
 
 // definition describes equal streams, which a test writes both as a file and as flags.
@@ -166,7 +167,8 @@ func TestFileAndFlagsAgree(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	compared := map[string]int{} // by flag
 	path := filepath.Join(t.TempDir(), "streams.json")
-	for range 1000 {
+	combinations := cases.Count(200, 1000)
+	for range combinations {
 		given := map[string]string{}
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			required := name == "rate" || name == "sync" || name == "cipher"
@@ -209,7 +211,7 @@ func TestFileAndFlagsAgree(t *testing.T) {
 		}
 	}
 	for name := range values {
-		if compared[name] < 20 {
+		if compared[name] < combinations/50 {
 			t.Errorf("--%s was compared only %d times", name, compared[name])
 		}
 	}

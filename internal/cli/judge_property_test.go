@@ -72,7 +72,7 @@ func generateCluster(seed int) generatedCluster {
 // forEachCluster runs a property on a seeded sample of clusters, and on more of them in CI.
 func forEachCluster(t *testing.T, property func(t *testing.T, c generatedCluster)) {
 	t.Helper()
-	forClusters(t, 20, property)
+	forClusters(t, 10, property)
 }
 
 // forClusters is forEachCluster with a size of the sample.
@@ -272,6 +272,7 @@ func (c generatedCluster) following(t *testing.T, fix string) generatedCluster {
 
 // The next check of a volume may spend credit that this one did not, and measures for longer if a threshold is close.
 func TestFixGetsWhatItPromises(t *testing.T) {
+	t.Parallel()
 	const clusters = 60 // few have both a failure and a warning
 	var usable, passing int
 	forClusters(t, clusters, func(t *testing.T, c generatedCluster) {

@@ -15,6 +15,7 @@ import (
 	"storebench/internal/profiles"
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/cmderr"
 	"storebench/internal/text/units"
@@ -87,7 +88,7 @@ func TestMetricNamesAreThresholds(t *testing.T) {
 		files = append(files, found...)
 	}
 	tested := map[metrics.Metric]bool{}
-	for _, file := range files {
+	for _, file := range append(cases.Sample(files, 4), inRepository("docs/samples/check.json.zst")) {
 		type byMetric = map[metrics.Metric]any
 		var summary struct {
 			Metrics         byMetric

@@ -13,6 +13,7 @@ import (
 	"storebench/internal/report/comparereport"
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -56,6 +57,7 @@ func TestComparisonOfTwoChecksFitsAScreen(t *testing.T) {
 		savedGroup(t, "../../docs/samples/slow.json.zst"), savedGroup(t, "../../docs/samples/pool.json.zst"),
 		group("hung", hungRun(t)),
 	}
+	groups = groups[:cases.Count(3, len(groups))]
 	for i, first := range groups {
 		for _, second := range groups[i+1:] {
 			ranking := newComparison(t, compare.Options{}, first, second)

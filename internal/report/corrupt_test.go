@@ -18,6 +18,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/compare"
 	"storebench/internal/results/system"
+	"storebench/internal/testutil/cases"
 )
 
 // TestCorruptFields removes each field of a result file in turn, empties it, and gives each number absurd
@@ -38,12 +39,13 @@ func TestCorruptFields(t *testing.T) {
 				formats = append(formats, "html", "junit")
 			}
 			rendered := 0
-			for path, value := range fieldPaths(tree, "") {
+			values := fieldPaths(tree, "")
+			for _, path := range cases.Sample(slices.Sorted(maps.Keys(values)), 20) {
 				// The host, the tool and the volume are the same in all fixtures.
 				if sharedField.MatchString(path) && fixture.name != "fail" {
 					continue
 				}
-				for _, value := range corruptions(value) {
+				for _, value := range corruptions(values[path]) {
 					data := marshal(t, replaceField(tree, "", path, value))
 					corrupt, err := results.Read(fixture.name, bytes.NewReader(data))
 					if err != nil {

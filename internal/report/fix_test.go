@@ -19,6 +19,7 @@ import (
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
 	"storebench/internal/results/measure"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
@@ -224,7 +225,7 @@ func checkFix(t *testing.T, r checkreport.Builder, f evaluate.Finding) (asksForV
 
 func TestFixIsTrue(t *testing.T) {
 	t.Parallel()
-	const runsPerRecording = 40
+	runsPerRecording := cases.Count(12, 40)
 	for i, path := range []string{
 		corpusPath("healthy"), corpusPath("random-reads"), corpusPath("serial-fsyncs"), corpusPath("cpu-contention-throttled"),
 		corpusPath("cells/long-queue"), corpusPath("cells/blind-04"), corpusPath("cells/periodic-sync"), twoWarningsPath,

@@ -17,6 +17,7 @@ import (
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
 	"storebench/internal/results/evaluate"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 )
 
@@ -132,7 +133,7 @@ func checkSituations(t *testing.T, check *results.Check) bool {
 
 func TestTableExplainsTheVerdict(t *testing.T) {
 	t.Parallel()
-	const runsPerRecording = 15
+	runsPerRecording := cases.Count(4, 15)
 	random := rand.New(rand.NewPCG(2, 1))
 	var blamed int
 	for _, path := range []string{corpusPath("healthy"), corpusPath("random-reads"), corpusPath("cells/long-queue"), samplePath("check")} {

@@ -71,6 +71,7 @@ func FromLog(name string, in io.Reader) ([]LogResult, error) {
 func scanLogBlocks(in io.Reader) ([]*logBlock, error) {
 	lines := bufio.NewScanner(text.Decode(in))
 	lines.Buffer(nil, int(maxLogLine))
+	lines.Split(scanLongLines())
 	openByPod := map[string]*logBlock{}
 	var blocks []*logBlock
 	var encoded units.Size
@@ -105,6 +106,20 @@ func scanLogBlocks(in io.Reader) ([]*logBlock, error) {
 		return nil, fmt.Errorf("%w: a line is longer than %s", ErrLogTooLarge, maxLogLine)
 	}
 	return blocks, lines.Err()
+}
+
+// scanLongLines returns bufio.ScanLines for long lines. That searches the whole line again after each read, which takes
+// quadratic time.
+func scanLongLines() bufio.SplitFunc {
+	searched := 0
+	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
+	}
 }
 
 // Limits on a log. Its other lines are not kept, so it may have any number of those.

@@ -8,6 +8,7 @@ import (
 
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results/capacity"
+	"storebench/internal/testutil/cases"
 )
 
 // loadToCheck returns what a check of c runs.
@@ -97,7 +98,7 @@ func TestCheckedLoadOfSimilarServersIsThatOfOne(t *testing.T) {
 
 func TestCheckedLoadIsRarelyOversized(t *testing.T) {
 	t.Parallel()
-	const clusters = 1000
+	clusters := cases.Count(200, 1000)
 	tooLarge := 0
 	for seed := range uint64(clusters) {
 		load := loadToCheck(t, newClusterGenerator(seed).cluster())

@@ -12,6 +12,7 @@ import (
 	"storebench/internal/profiles/workload"
 	"storebench/internal/results"
 	"storebench/internal/results/capacity"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
@@ -243,7 +244,7 @@ var increases = map[string]func(g *workload.StreamGroup, factor float64){
 
 func TestMoreLoadNeverRequiresLess(t *testing.T) {
 	random := rand.New(rand.NewPCG(93, 2))
-	for i := range 400 {
+	for i := range cases.Count(100, 400) {
 		w := generateWorkload(random, 1+i%2)
 		if len(w.Streams) > 1 {
 			// Two groups must not compete for the page cache: the busier one keeps more of it, which can lower the misses.

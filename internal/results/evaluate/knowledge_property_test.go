@@ -17,6 +17,7 @@ import (
 	"storebench/internal/results/measure"
 	"storebench/internal/results/system"
 	"storebench/internal/results/volumetype"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
@@ -271,7 +272,7 @@ var badNews = []struct {
 	}},
 }
 
-const generatedSetups = 250
+var generatedSetups = cases.Count(50, 250)
 
 // need returns the IOPS and the throughput that the workload needs on the worst volume.
 func (s setup) need(t *testing.T) runtest.Rates {

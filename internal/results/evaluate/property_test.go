@@ -16,6 +16,7 @@ import (
 	"storebench/internal/profiles/metrics"
 	"storebench/internal/results"
 	"storebench/internal/results/measure"
+	"storebench/internal/testutil/cases"
 	"storebench/internal/testutil/runtest"
 	"storebench/internal/text/units"
 )
@@ -171,7 +172,7 @@ func TestProperties(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("no recorded runs")
 	}
-	for _, path := range files {
+	for _, path := range cases.Sample(files, 6) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
 			recorded := readRecorded(t, path)
