@@ -70,13 +70,29 @@ func (r Builder) decision(worst Problem) string {
 
 // loadStatus returns the verdict on running servers, which leaves out restarts, replacements and the history.
 func (r Builder) loadStatus() results.Status {
-	status := r.whole.StatusOf(func(f evaluate.Finding) bool {
-		return !f.AboutReplacement() && !f.AboutColdStart() && f.Rule != evaluate.RuleRegression
-	})
+	status := r.whole.StatusOf(isAboutLoad)
 	if r.Verdict.Missing.Any() {
 		return max(status, results.Incomplete)
 	}
 	return status
+}
+
+func isAboutLoad(f evaluate.Finding) bool {
+	return !f.AboutReplacement() && !f.AboutColdStart() && f.Rule != evaluate.RuleRegression
+}
+
+// explainLoadMark names the problem of the load, or returns "" if it has none, or if the headline or the figures show it.
+func (r Builder) explainLoadMark() string {
+	problems := r.whole.Problems()
+	worst := slices.IndexFunc(problems, isAboutLoad)
+	if worst < 0 || isAboutLoad(r.LeadingFinding()) {
+		return ""
+	}
+	f := problems[worst]
+	if f.Rule == evaluate.RuleMemory || f.Metric().Is(metrics.Utilization) {
+		return ""
+	}
+	return "the mark is for " + prose.FindingTitle(f)
 }
 
 // hasTwoParts reports whether the run has measured enough to judge a replacement beside the load.
@@ -93,7 +109,8 @@ func (r Builder) describeLoad() string {
 		}
 	}
 	underLoad := func(f evaluate.Finding) bool { return !f.AboutReplacement() }
-	return strings.Join(prose.Unique([]string{page.JoinNames(used), r.describeMemoryNeed(r.recovery.Memory.Steady, underLoad)}), "; ")
+	memory := r.describeMemoryNeed(r.recovery.Memory.Steady, underLoad)
+	return strings.Join(prose.Unique([]string{page.JoinNames(used), memory, r.explainLoadMark()}), "; ")
 }
 
 // describeReplacementCost returns the time of a replacement, the wait of the clients, and the memory of the new server.
