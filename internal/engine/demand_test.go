@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"testing"
 
 	"storebench/internal/profiles"
@@ -13,6 +14,7 @@ import (
 // error in as many runs as internal/lab/README.md says, and no server used more than a plan requires.
 func TestDemandFormula(t *testing.T) {
 	const wantRuns, wantWithinMargin = 139, 118
+	const recordedVersion = "2.15.3" // of the runs whose case names none
 	cases, err := workloadtest.DemandCases()
 	must(t, err)
 	realDemand := workloadtest.RealDemand(t, "../..")
@@ -24,6 +26,7 @@ func TestDemandFormula(t *testing.T) {
 		}
 		w := c.Workload.Clone()
 		w.AssumeMemory(24e9) // as on the machine that recorded the runs
+		w.Server.Version = cmp.Or(w.Server.Version, recordedVersion)
 		_, err := ResolveServer(&w.Server)
 		must(t, err)
 		demand := c.Formula(w)

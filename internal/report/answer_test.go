@@ -66,6 +66,24 @@ func TestMemoryMarksNoVolume(t *testing.T) {
 	}
 }
 
+func TestLoadNamesItsOwnProblem(t *testing.T) {
+	run := gp3Run(t, 4)
+	slowFsync, err := profiles.ParseThreshold("fsync.max<1us")
+	if err != nil {
+		t.Fatal(err)
+	}
+	slowFsync.Level = profiles.LevelWarn
+	run.Thresholds = append(slices.Clone(run.Thresholds), slowFsync)
+
+	const explanation = "the mark is for fsync max"
+	if load := checkreport.Of(run.Whole()).Answer[1].Value; strings.Contains(load, explanation) {
+		t.Errorf("Load is %q, although the headline names that problem", load)
+	}
+	if load := checkreport.Of(limitMemory(run.Whole(), 512<<20)).Answer[1].Value; !strings.Contains(load, explanation) {
+		t.Errorf("Load is %q, want %q", load, explanation)
+	}
+}
+
 func TestAnswerHasTwoParts(t *testing.T) {
 	for name, tt := range map[string]struct {
 		check         *results.Check

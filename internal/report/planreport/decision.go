@@ -42,7 +42,7 @@ func (r Requirements) decision() (lines page.Lines) {
 	}
 	reasons := r.Reasons
 	if month := r.sizedMonth(); month > 0 {
-		reasons = slices.Insert(slices.Clone(reasons), 0, fmt.Sprintf("The load of month %d decides the purchase.", month))
+		reasons = slices.Insert(slices.Clone(reasons), 0, fmt.Sprintf("These needs are for the load of month %d.", month))
 	}
 	name := "Why"
 	for _, reason := range reasons {
@@ -153,7 +153,7 @@ func (r Requirements) describeCost() string {
 		text = "At least " + text
 	}
 	if least := r.UsableVolumes[0].Price; r.monthlyTotal(*least) != r.monthlyTotal(*first.Price) {
-		text += ". If you accept warnings, the least that works costs " + r.monthlyTotal(*least)
+		text += ". The least that works costs " + r.monthlyTotal(*least) + ", and may get more warnings"
 	}
 	return prose.Sentences(text)
 }
@@ -241,17 +241,20 @@ func (r Requirements) describeBiggestRisk() string {
 	isSerious := func(f evaluate.Finding) bool { return f.Outcome.Status() > results.Warn }
 	// The line Buy has the memory that removes its warning.
 	isFault := func(f evaluate.Finding) bool { return f.IsFault() && f.Rule != evaluate.RuleMemory }
+	leading := r.leadingProblem()
 	describe := func(f evaluate.Finding) string {
 		p := checkreport.Describe(sized.Run, f)
 		switch {
 		case f.Rule == evaluate.RuleMemory:
 			return "Unless you change today's memory settings, " + prose.Uncapitalize(p.Headline())
+		case r.Today.Verdict.Status == results.Warn && f.Outcome == leading.Outcome && f.ID() == leading.ID():
+			today := checkreport.Describe(r.Today.Run, leading)
+			return prose.Sentences(today.Headline(), today.Cause, today.Impact)
 		case r.sizedMonth() > 0:
 			return fmt.Sprintf("By month %d, %s", r.sizedMonth(), prose.Uncapitalize(prose.Sentences(p.Headline(), cmp.Or(p.Impact, p.Cause))))
 		}
 		return prose.Sentences(p.Headline(), cmp.Or(p.Impact, p.Cause))
 	}
-	leading := r.leadingProblem()
 	named := slices.IndexFunc(problems, func(f evaluate.Finding) bool { return isFault(f) && f.ID() == leading.ID() })
 	switch {
 	case slices.ContainsFunc(problems, isSerious):

@@ -41,6 +41,14 @@ func describeForecast(f *capacity.Forecast) string {
 	return prose.Sentences(text)
 }
 
+// describeLaterProblem returns a clause on the worst problem that growth causes within the period. There must be one.
+func describeLaterProblem(f *capacity.Forecast) string {
+	if out := f.RunsOut; out != nil && out.Month > 0 && out.Month <= f.Months {
+		return fmt.Sprintf("from month %d the servers may be short of %s", out.Month, nameResource(out))
+	}
+	return fmt.Sprintf("from month %d there is a warning about the %s", f.Warns.Month, nameResource(f.Warns))
+}
+
 // describeRunOut returns a text such as "FAIL from month 13 (free space)".
 func describeRunOut(out *capacity.RunOut) string {
 	when := fmt.Sprint(" from month ", out.Month)

@@ -30,10 +30,7 @@ func (r Requirements) answer() (answer, brief page.Lines) {
 	var growth page.Lines
 	growth.Add("Growth", describeForecast(r.Forecast))
 	if r.Status != r.Today.Verdict.Status {
-		answer[0] = page.Line{
-			Name:  prose.StatusLabel(r.Status),
-			Value: fmt.Sprintf("Prediction: today's load passes, but not that of month %d.", r.Forecast.Months),
-		}
+		answer[0] = page.Line{Name: prose.StatusLabel(r.Status), Value: "Prediction: today's load passes, but " + describeLaterProblem(r.Forecast) + "."}
 	}
 	remedy := r.lastRemedy()
 	if remedy == "" || remedy == r.Remedy {

@@ -81,8 +81,18 @@ func (r Requirements) recommendedPart() page.Part {
 		return p
 	}
 	p.Columns = append(p.Columns, "#usable")
+	var otherTypes []string
+	recommended := r.With(capacity.Recommended)
 	for i, v := range r.UsableVolumes {
-		p.Rows[i] = append(p.Rows[i], priceCell(v))
+		price := priceCell(v)
+		if prose.VolumeName(v) != prose.VolumeName(recommended[i]) {
+			price = "**" + price
+			otherTypes = append(otherTypes, v.Name)
+		}
+		p.Rows[i] = append(p.Rows[i], price)
+	}
+	if otherTypes != nil {
+		p.Footnote += " ** For " + page.JoinNames(otherTypes) + "."
 	}
 	return p
 }

@@ -21,10 +21,15 @@ func (r Requirements) describeRetention() string {
 	if others := len(cuts) - 1; others > 0 {
 		remedy += ". Raise the limits of " + units.Plural(others, "more group") + " of streams too"
 	}
-	if size := r.Retention.Size; size > 0 {
-		remedy += ". Each server then needs " + prose.QuantityUnits[volumetype.Size].Amount(size)
+	return prose.Sentences(r.describeCut(cuts[0]), remedy, r.describeSizeForRetention())
+}
+
+// describeSizeForRetention returns the volume that holds the streams after their limits are raised, or "" if that is unknown.
+func (r Requirements) describeSizeForRetention() string {
+	if r.Retention.Size == 0 {
+		return ""
 	}
-	return prose.Sentences(r.describeCut(cuts[0]), remedy)
+	return "Each server then needs " + prose.QuantityUnits[volumetype.Size].Amount(r.Retention.Size)
 }
 
 // describeCut returns from when a limit cuts a max_age, and how far.
@@ -78,8 +83,10 @@ func (r Requirements) retentionPart() page.Part {
 		}
 		p.Rows = append(p.Rows, []string{cut.Group, from, holds, evaluate.RaiseStreamLimits(cut.RetentionCut)})
 	}
+	var omitted string
 	if len(cuts) > maxRows {
-		p.Footnote = fmt.Sprintf("The JSON has all %s.", units.Plural(len(cuts), "group"))
+		omitted = "The JSON has all " + units.Plural(len(cuts), "group")
 	}
+	p.Footnote = prose.Sentences(r.describeSizeForRetention(), r.describeCostOfRetention(), omitted)
 	return p
 }
