@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       accept:
-        description: A class whose present performance becomes its new baseline
+        description: One class whose present performance becomes its new baseline
         default: ""
   schedule:
     - cron: "17 3 * * *"
@@ -20,6 +20,7 @@ jobs:
   check:
     runs-on: ubuntu-latest
     steps:
+      # If the registry is private, add a step that logs in to it here.
       - name: Extract storebench from the image
         run: docker cp "$(docker create "$STOREBENCH_IMAGE"):/storebench" "$RUNNER_TEMP/storebench"
       # Add a step that writes a kubeconfig here.
@@ -52,6 +53,7 @@ jobs:
         run: |
           mkdir -p history/former
           mv "history/$CLASS"-????????T??????Z-????.json.zst history/former/
+      # Append the flags of your workload after --, such as: -- --rate 5k --memory-limit 8GiB --gomemlimit 6GiB
       - name: Check the classes
         run: |
           "$RUNNER_TEMP/storebench" k8s check --storage-class "$CLASSES" --size 100Gi --history history \

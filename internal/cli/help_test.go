@@ -40,7 +40,7 @@ func TestCheckHelpFitsTwoScreens(t *testing.T) {
 
 func TestHelpShowsUsualFlags(t *testing.T) {
 	for command, flags := range map[string]string{
-		"check":     "--memory-limit --workload-from --sync --cipher --sudo --rehearse --concurrency --histogram --quiet",
+		"check":     "--memory-limit --workload-from --sync --cipher --rehearse --concurrency --histogram --quiet",
 		"plan":      "--memory-limit --growth --average-rate --volume-size --volume-iops --volume-throughput --instance-type",
 		"report":    "--memory-limit --volume-type",
 		"k8s check": "--memory-limit --storage-class --history",

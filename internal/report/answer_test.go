@@ -75,7 +75,7 @@ func TestLoadNamesItsOwnProblem(t *testing.T) {
 	slowFsync.Level = profiles.LevelWarn
 	run.Thresholds = append(slices.Clone(run.Thresholds), slowFsync)
 
-	const explanation = "the mark is for fsync max"
+	const explanation = "but see fsync max"
 	if load := checkreport.Of(run.Whole()).Answer[1].Value; strings.Contains(load, explanation) {
 		t.Errorf("Load is %q, although the headline names that problem", load)
 	}

@@ -169,7 +169,7 @@ func TestRunningClusterStreamGroups(t *testing.T) {
 	growth := c.growthDuring(t, func() {
 		repeatDuring(time.Second, func() {
 			o, doc = run(t, "check", c.url, "--profile", writeFile(t, "groups.yaml", groupsProfile),
-				"--duration", fmt.Sprint(seconds), "--max-footprint", fmt.Sprint(footprint), "--verbose")
+				"--duration", fmt.Sprint(seconds), "--max-footprint", fmt.Sprint(footprint), "--verbose", "--histogram")
 		}, func() {
 			for info := range c.js.ListStreams(t.Context()).Info() {
 				if info.State.Consumers > 0 {

@@ -168,7 +168,7 @@ func TestFrozen(t *testing.T) {
 	volumetest.Require(t, "wait channels in /proc", err)
 	dir, short := clitest.NewVolume(t), writeProfile(t, shortFsync)
 	thaw := freeze(t, dir)
-	run := runCheck(t, dir, "--profile", short, "--verbose")
+	run := runCheck(t, dir, "--profile", short, "--verbose", "--histogram")
 	thaw()
 	expect(t, run.Execution, 3, "frozen")
 	if !run.incident(results.Stalled).Frozen || strings.Contains(run.Stdout, "0 B available") {

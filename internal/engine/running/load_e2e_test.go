@@ -103,7 +103,7 @@ func TestGets(t *testing.T) {
 		t.Errorf("%d rounds with deliveries from idle streams, notes %q", len(seeds), run.Notes)
 	}
 	var text strings.Builder
-	must(t, checkreport.Of(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full}))
+	must(t, checkreport.Of(run.Whole()).Write(&text, "text", page.Options{Detail: page.Full, Histogram: true}))
 	for _, want := range []string{"get (kv)", "cold reads were not tested", "--memory-limit"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing:\n%s", want, &text)

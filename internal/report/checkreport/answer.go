@@ -92,7 +92,7 @@ func (r Builder) explainLoadMark() string {
 	if f.Rule == evaluate.RuleMemory || f.Metric().Is(metrics.Utilization) {
 		return ""
 	}
-	return "the mark is for " + prose.FindingTitle(f)
+	return "but see " + prose.FindingTitle(f)
 }
 
 // hasTwoParts reports whether the run has measured enough to judge a replacement beside the load.
@@ -155,7 +155,11 @@ func (r Builder) describeMemoryNeed(need workload.MemoryRange, isOfPart func(eva
 		}
 		return needs + ", and has " + limit
 	}
-	return prose.FormatBytes(int64(need.WithGoMemLimit)) + " of memory"
+	text := prose.FormatBytes(int64(need.WithGoMemLimit)) + " of memory"
+	if server := r.Run.Workload.Server; server.HasMemoryLimit() && server.GoMemLimit == 0 {
+		text += " with GOMEMLIMIT"
+	}
+	return text
 }
 
 // Prediction is the answer of a check, for a load that has not run.

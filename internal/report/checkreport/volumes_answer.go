@@ -174,7 +174,7 @@ func (r volumesBuilder) backendLines() (lines page.Lines) {
 		case c.Limit == evaluate.SharedLimit && len(c.SharedBy) < len(r.volumes):
 			particular = append(particular, prose.Capitalize(r.subjectOf(c.SharedBy).Name)+" share a limit on "+name)
 		case c.Limit == evaluate.SharingUnknown && !c.TogetherAtLeast:
-			particular = append(particular, "Only one volume lost "+name+" while the others were busy, so it is unknown whether they share that")
+			particular = append(particular, "Only one volume lost "+name+" while the others were busy, so it is unknown whether they share that limit")
 		default:
 			byLimit[c.Limit] = append(byLimit[c.Limit], name)
 		}
@@ -198,7 +198,7 @@ func (r volumesBuilder) backendLines() (lines page.Lines) {
 	}
 	add(evaluate.SharedLimit, "The volumes share a limit on %s")
 	add(evaluate.SeparateLimits, "Each volume keeps its %s while the others are busy")
-	add(evaluate.SharingUnknown, "The CPUs limited the test of %s, so it is unknown whether the volumes share that")
+	add(evaluate.SharingUnknown, "The CPUs limited the test of %s, so it is unknown whether the volumes share a limit")
 	if !r.Worst.InterruptedWithoutFault() {
 		lines.Add("Backend", prose.Sentences(slices.Concat(texts, particular)...))
 	}

@@ -225,7 +225,7 @@ func (r Requirements) describeEarlyWarning() string {
 		return ""
 	}
 	warns := r.Forecast.Warns
-	return fmt.Sprintf("A warning about the %s starts in month %d", nameResource(warns), warns.Month)
+	return fmt.Sprintf("A warning about %s starts in month %d", nameWarning(warns), warns.Month)
 }
 
 // describeBiggestRisk returns a problem that the load has at the end of the period, or else what the plan cannot know. Among
@@ -247,9 +247,9 @@ func (r Requirements) describeBiggestRisk() string {
 		switch {
 		case f.Rule == evaluate.RuleMemory:
 			return "Unless you change today's memory settings, " + prose.Uncapitalize(p.Headline())
-		case r.Today.Verdict.Status == results.Warn && f.Outcome == leading.Outcome && f.ID() == leading.ID():
-			today := checkreport.Describe(r.Today.Run, leading)
-			return prose.Sentences(today.Headline(), today.Cause, today.Impact)
+		case r.sizedMonth() > 0 && r.Today.Verdict.Status == results.Warn && f.ID() == leading.ID(): // it exists today
+			later := prose.WithPrefix(fmt.Sprintf("In month %d, ", r.sizedMonth()), prose.Uncapitalize(p.Cause))
+			return prose.Sentences(p.Headline(), later, p.Impact)
 		case r.sizedMonth() > 0:
 			return fmt.Sprintf("By month %d, %s", r.sizedMonth(), prose.Uncapitalize(prose.Sentences(p.Headline(), cmp.Or(p.Impact, p.Cause))))
 		}

@@ -44,10 +44,16 @@ func describeForecast(f *capacity.Forecast) string {
 // describeLaterProblem returns a clause on the worst problem that growth causes within the period. There must be one.
 func describeLaterProblem(f *capacity.Forecast) string {
 	if out := f.RunsOut; out != nil && out.Month > 0 && out.Month <= f.Months {
+		if out.Setting != "" {
+			return fmt.Sprintf("from month %d the load exceeds %s", out.Month, out.Setting)
+		}
 		return fmt.Sprintf("from month %d the servers may be short of %s", out.Month, nameResource(out))
 	}
-	return fmt.Sprintf("from month %d there is a warning about the %s", f.Warns.Month, nameResource(f.Warns))
+	return fmt.Sprintf("from month %d there is a warning about %s", f.Warns.Month, nameWarning(f.Warns))
 }
+
+// nameWarning returns what a warning is about, such as "the retention" or "max_file_store".
+func nameWarning(out *capacity.RunOut) string { return cmp.Or(out.Setting, "the "+nameResource(out)) }
 
 // describeRunOut returns a text such as "FAIL from month 13 (free space)".
 func describeRunOut(out *capacity.RunOut) string {

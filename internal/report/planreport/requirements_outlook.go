@@ -65,7 +65,7 @@ func (r Requirements) explainTotal() string {
 	if total.IOPS >= rounding*servers*r.IOPS.Required && total.Throughput >= rounding*servers*r.Throughput.Required {
 		return ""
 	}
-	return "One backend needs less speed than the sum, because only one server is the busiest."
+	return fmt.Sprintf("A shared backend needs less than %v times the rates of each server, because the others are less busy.", servers)
 }
 
 // describeLostRedundancy states that a second failure stops streams which survive the first, or returns "".

@@ -110,7 +110,7 @@ func allowSlowStart(readLess string) Text {
 		case onKubernetes(run):
 			return fmt.Sprintf("raise the startup probe's failureThreshold to %d, or %s", periods, readLess)
 		}
-		return "allow " + units.FormatElapsed(float64(periods*ProbePeriodSeconds)) + " for a start (twice the longest), or " + readLess
+		return "allow " + units.FormatElapsed(float64(periods*ProbePeriodSeconds)) + " for a start (2× margin), or " + readLess
 	}
 }
 
