@@ -84,6 +84,19 @@ func TestLoadNamesItsOwnProblem(t *testing.T) {
 	}
 }
 
+func TestMemoryNamesTheSettingThatItAssumes(t *testing.T) {
+	check := gp3Run(t, 4).Whole()
+	server := &check.Volumes[0].Workload.Server
+	server.Memory = 64 << 30
+	server.MemoryAssumed = false
+	for goMemLimit, want := range map[units.Size]bool{0: true, 48 << 30: false} {
+		server.GoMemLimit = goMemLimit
+		if load := checkreport.Of(check).Answer[1].Value; strings.HasSuffix(load, "with GOMEMLIMIT") != want {
+			t.Errorf("with a GOMEMLIMIT of %v, Load is %q", goMemLimit, load)
+		}
+	}
+}
+
 func TestAnswerHasTwoParts(t *testing.T) {
 	for name, tt := range map[string]struct {
 		check         *results.Check

@@ -156,7 +156,9 @@ func (r Builder) describeMemoryNeed(need workload.MemoryRange, isOfPart func(eva
 		return needs + ", and has " + limit
 	}
 	text := prose.FormatBytes(int64(need.WithGoMemLimit)) + " of memory"
-	if server := r.Run.Workload.Server; server.HasMemoryLimit() && server.GoMemLimit == 0 {
+	server := r.Run.Workload.Server
+	lacksGoMemLimit := server.HasMemoryLimit() && server.GoMemLimit == 0
+	if lacksGoMemLimit && r.Run.Prediction == nil { // the screen of a plan has no room
 		text += " with GOMEMLIMIT"
 	}
 	return text
