@@ -264,11 +264,11 @@ func (r Requirements) parts() []page.Part {
 	return slices.Concat(
 		[]page.Part{r.overviewPart(), recommended, r.usablePart(), r.retentionPart()}, growthParts(r.Forecast, r.volumeName()), []page.Part{why, serverLoss},
 		page.Fold(
+			r.prediction.AllChecks,
 			page.BulletList("All assumptions", r.Assumptions...),
 			page.BulletList("Notes", r.Notes...),
 			checkreport.RecoveryPart(r.Recovery, "the "+r.volumeName()+r.inSizedMonth()),
 			r.prediction.Situations,
-			r.prediction.AllChecks,
 			r.volumesTable("Other volumes that suffice", r.With(capacity.Alternative)),
 			r.unsuitablePart(),
 			input,
