@@ -31,8 +31,10 @@ archives:
       # The help and the messages refer to docs/, and the pages link to the others.
       - { <<: *file, src: "*.md" }
       - { <<: *file, src: docs }
+      - { <<: *file, src: internal/lab/README.md }
       - { <<: *file, src: internal/lab/results }
       - { <<: *file, src: internal/results/volumetype/instances.csv }
+      - { <<: *file, src: internal/results/volumetype/types.yaml }
       - { <<: *file, src: deploy }
       - { <<: *file, src: action.yml }
 
