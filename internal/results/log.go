@@ -108,8 +108,8 @@ func scanLogBlocks(in io.Reader) ([]*logBlock, error) {
 	return blocks, lines.Err()
 }
 
-// scanLongLines returns bufio.ScanLines for long lines. That searches the whole line again after each read, which takes
-// quadratic time.
+// scanLongLines splits lines as bufio.ScanLines does, but remembers how far it has searched. bufio.ScanLines searches an
+// unfinished line from its start after each read, which takes quadratic time for a long one.
 func scanLongLines() bufio.SplitFunc {
 	searched := 0
 	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {

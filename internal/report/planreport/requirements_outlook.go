@@ -55,7 +55,7 @@ func (r Requirements) overviewPart() page.Part {
 	return p
 }
 
-// explainTotal returns why a shared backend needs less than all separate volumes have, or "" if it does not.
+// explainTotal returns why a shared backend needs less than the requirements times the number of servers, or "" if it does not.
 func (r Requirements) explainTotal() string {
 	const rounding = 0.98
 	if r.ServerLoss == nil || r.ServerLoss.Total == nil {
