@@ -1,6 +1,10 @@
 package results
 
-import "time"
+import (
+	"time"
+
+	"storebench/internal/profiles/workload"
+)
 
 // Promise is what a verdict with exit code 0 claims about real servers that run the workload on the volume:
 // the servers lose no publish and no leader under steady load, a restarted server rejoins, and none of the
@@ -17,6 +21,6 @@ var (
 	// PassPromise is the promise of Pass. nats-server logs a warning after 2 s, and the failover times allow
 	// for a repeated election timeout of 4 to 9 s.
 	PassPromise = Promise{Ack: 2 * time.Second, StreamFailover: 15 * time.Second, ConsumerFailover: 25 * time.Second}
-	// WarnPromise is the promise of Warn. Clients time out after 5 s by default.
-	WarnPromise = Promise{Ack: 5 * time.Second, StreamFailover: 30 * time.Second, ConsumerFailover: 50 * time.Second}
+	// WarnPromise is the promise of Warn.
+	WarnPromise = Promise{Ack: workload.AckTimeout, StreamFailover: 30 * time.Second, ConsumerFailover: 50 * time.Second}
 )

@@ -8,13 +8,17 @@ package workload
 import (
 	"slices"
 	"sort"
+	"time"
 
 	"storebench/internal/upstream"
 )
 
-// WaitScatter is the ratio between the ends of the wait for a turn. Leaders are usually spread over several servers, and a stream
+// AckTimeout is the time after which a client gives up on a publish by default.
+const AckTimeout = 5 * time.Second
+
+// waitScatter is the ratio between the ends of the wait for a turn. Leaders are usually spread over several servers, and a stream
 // spends a part of its turn on sending.
-const WaitScatter = 4
+const waitScatter = 4
 
 // backlogScatter is the same for the reads with which a busy stream competes. At the low end, two servers share the leaders.
 const backlogScatter = 2
@@ -43,10 +47,28 @@ type WaitRange struct {
 	Reads     Task
 }
 
-// waitFor returns the wait for some reads on a volume with some bytes per second. At its low end, they are fewer by a factor.
-func waitFor(reads Task, scatter, rate float64) WaitRange {
+// LowEndOfTurns returns the low end of a wait for turns, given its high end. If even the low end can start an election, streams
+// lose their leaders, and their publishes time out.
+func LowEndOfTurns(high float64) float64 {
+	// The followers may have had their last heartbeat a whole interval before the wait begins.
+	const startsElection = upstream.MinElectionTimeout - upstream.HeartbeatInterval
+	low := high / waitScatter
+	if low >= startsElection.Seconds() {
+		return max(low, AckTimeout.Seconds())
+	}
+	return low
+}
+
+// waitForTurns returns the wait for the reads that a single publish can meet, on a volume with some bytes per second.
+func waitForTurns(reads Task, rate float64) WaitRange {
+	high := reads.Seconds(rate)
+	return WaitRange{Low: LowEndOfTurns(high), High: high, Reads: reads}
+}
+
+// waitForBacklog returns the wait of a busy stream that competes with some reads, on a volume with some bytes per second.
+func waitForBacklog(reads Task, rate float64) WaitRange {
 	fewer := reads
-	fewer.Work /= scatter
+	fewer.Work /= backlogScatter
 	return WaitRange{Low: fewer.Seconds(rate), High: reads.Seconds(rate), Reads: reads}
 }
 
@@ -75,9 +97,9 @@ func (r Replacement) FallsBehind() bool { return r.Backlog.High > r.Turns.High }
 func (r *Replacement) addWaits(waits CatchupWaits, rate float64) {
 	backlog := r.Backlog
 	for _, reads := range waits.Backlogs {
-		backlog = backlog.Worse(waitFor(reads, backlogScatter, rate))
+		backlog = backlog.Worse(waitForBacklog(reads, rate))
 	}
-	r.SetWaits(r.Turns.Worse(waitFor(waits.Turns, WaitScatter, rate)), backlog)
+	r.SetWaits(r.Turns.Worse(waitForTurns(waits.Turns, rate)), backlog)
 }
 
 // CatchupWaits returns the waits on the server that has the workload w, whose steady load takes some bytes per second.

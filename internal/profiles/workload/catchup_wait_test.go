@@ -74,9 +74,21 @@ func TestWaitRangeHasRealServers(t *testing.T) {
 		"mixed, semaphore of 4": {withSemaphore(4, mixed...), 60, 5.7},
 	} {
 		got := tt.workload.Replacement(separateVolumes(tt.workload, tt.megabytes))
-		if tt.maxAck < got.LowWait || tt.maxAck > got.Wait || got.Wait > WaitScatter*got.LowWait*1.001 {
-			t.Errorf("%s: %.2f to %.2f s, want a range of a factor %d around %v s", name, got.LowWait, got.Wait, WaitScatter, tt.maxAck)
+		if tt.maxAck < got.LowWait || tt.maxAck > got.Wait || got.Wait > waitScatter*got.LowWait*1.001 {
+			t.Errorf("%s: %.2f to %.2f s, want a range of a factor %d around %v s", name, got.LowWait, got.Wait, waitScatter, tt.maxAck)
 		}
+	}
+}
+
+func TestWaitThatStartsElectionsTimesOut(t *testing.T) {
+	for high, want := range map[float64]float64{0: 0, 8: 2, 11: 2.75, 12: 5, 19: 5, 40: 10} {
+		if got := LowEndOfTurns(high); got != want {
+			t.Errorf("a wait of up to %v s has a low end of %v s, want %v s", high, got, want)
+		}
+	}
+	w := lightStreams(32, 1500e6)
+	if got := w.Replacement(separateVolumes(w, 35)); got.LowWait != AckTimeout.Seconds() {
+		t.Errorf("32 streams on 35 MB/s wait %.2f to %.2f s, want a timeout at the low end", got.LowWait, got.Wait)
 	}
 }
 

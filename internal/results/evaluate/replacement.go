@@ -77,7 +77,7 @@ func modeledReplacement(run *results.Run) *workload.Replacement {
 	}
 	r := run.Workload.Replacement(volumes)
 	observed := observedWait(run, r.Turns.High)
-	setTurns(run, &r, max(r.Turns.Low, observed/workload.WaitScatter), max(r.Turns.High, observed))
+	setTurns(run, &r, max(r.Turns.Low, workload.LowEndOfTurns(observed)), max(r.Turns.High, observed))
 	return &r
 }
 
@@ -198,7 +198,7 @@ func replacementWaitImpact(_ *results.Run, f Finding) string {
 	case f.Low >= timeout && f.Wait.Ahead > 0:
 		return "While a new server catches up, that stream falls behind, publishes time out, and leaders may be lost"
 	case f.Low >= timeout:
-		return "Publishes time out while a new server catches up"
+		return "While a new server catches up, publishes time out, and leaders may be lost"
 	case f.MayTimeOut():
 		return "While a new server catches up, publishes may time out, and a stream may have to elect a leader"
 	}

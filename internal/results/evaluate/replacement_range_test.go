@@ -34,6 +34,7 @@ func TestRangeOfTheWaitDecides(t *testing.T) {
 		"within the range":               {threshold: "replacement_wait<2s", want: Warned},
 		"the low end fails":              {threshold: "replacement_wait<500ms", want: Failed},
 		"a publish has waited longer":    {"replacement_wait<5s", withWaitOf(metrics.CatchupBlockWrite, 6*time.Second), Warned},
+		"its wait would start elections": {"replacement_wait<5s", withWaitOf(metrics.CatchupBlockWrite, 13*time.Second), Failed},
 		"a publish has waited very long": {"replacement_wait<5s", withWaitOf(metrics.CatchupBlockWrite, 21*time.Second), Failed},
 		"only the copy has waited":       {"replacement_wait<5s", withWaitOf(metrics.CatchupBlockLoad, 21*time.Second), Passed},
 	} {
