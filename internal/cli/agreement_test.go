@@ -291,8 +291,8 @@ func TestReportTakesTheMemory(t *testing.T) {
 // Streams of unknown size ran as large ones, so their waits say nothing about small ones.
 func TestSmallStoreLiftsTheWorstCaseOfAnUnknownSize(t *testing.T) {
 	plan := []string{"plan", inRepository("docs/samples/check.json.zst"), "--instance-type", "t3.micro", "--threshold", "writeback_wait<60s"}
-	if large := judgementOf(t, plan...); large.Verdict != results.Warn || !strings.Contains(large.Cause, "old blocks") {
-		t.Errorf("with streams of unknown size, got %v for %q, want a warning about a replacement", large.Verdict, large.Cause)
+	if large := judgementOf(t, plan...); large.Verdict != results.Fail || !strings.Contains(large.Cause, "old blocks") {
+		t.Errorf("with streams of unknown size, got %v for %q, want a failed replacement", large.Verdict, large.Cause)
 	}
 	if small := judgementOf(t, append(plan, "--stored", "20MiB")...); small.code != 0 || strings.Contains(small.Cause, "old blocks") {
 		t.Errorf("with 20 MiB stored, got %v: %s", small.Verdict, small.Cause)

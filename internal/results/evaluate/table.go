@@ -9,7 +9,7 @@ import (
 
 // Rules is the version of the evaluation rules. Increment it with any change that may alter a
 // verdict. Profiles have their own versions.
-const Rules = 45
+const Rules = 46
 
 // table has every check. Its rules run in this order.
 var table []Check
